@@ -115,11 +115,12 @@ func TestResend(t *testing.T) {
 	d := s.daemon()
 	bare := loop(func(scope reservation.Scope) { s.bareSends(scope, d.Sender) })
 	st.with(2*many, bare)() // the broker's JVM compiles its hot path
-	// The two are close, and the broker's speed varies. So they take many short turns.
-	rates := mediansOf(7, st.with(few, s.passes(d, daemon.JobScanner, reservation.SendPending)), st.with(few, bare))
+	// The two are close, and the broker's speed varies. So they take many turns. In shorter ones, the
+	// rate-limited start would outweigh the throughput.
+	rates := mediansOf(7, st.with(many, s.passes(d, daemon.JobScanner, reservation.SendPending)), st.with(many, bare))
 	record(t, result{
 		work: "Resend throughput", unit: "/s", value: rates[0],
-		does: "Checks for an order first. Messages are acknowledged individually, without the rocketmq.send_rate limit.",
+		does: "Trials of 20,000 messages. Checks for an order first. Messages are acknowledged individually, without the rocketmq.send_rate limit.",
 		limit: "One broker request per message. In production, `rocketmq.send_rate` (5,000 per second by default). " +
 			"Each trial also starts rate limited, until the daemon detects that Redis is quiet.",
 		beside: []reference{{name: "minimal loop", value: rates[1], aim: bound{atLeast: 0.9}, want: bound{atLeast: 0.72}, does: "Records, sends and marks. Never queries PostgreSQL."}},

@@ -23,11 +23,9 @@ func leadOverRiver(ratio float64) string {
 func TestOnlyAClearLeadIsClaimed(t *testing.T) {
 	const noise = "The lead over River is within the noise, because the ratio is below 1.25."
 
-	for rate, want := range map[float64]string{910: "River was faster in this run.", 1000: noise, 1249: noise, 1250: "The daemon is faster than River."} {
-		row := scenario{drains: []drain{{rate: rate}}, river: []rivalTurn{{rate: 1000}}}.againstRiver("")
-
-		if got := withFigures("Before.\nOutdated."+leadMark, []result{row}); got != "Before.\n"+want+leadMark {
-			t.Errorf("%v against 1,000 per second: %q", rate, got)
+	for ratio, want := range map[float64]string{0.91: "River was faster in this run.", 1: noise, 1.249: noise, 1.25: "The daemon is faster than River."} {
+		if got := leadOverRiver(ratio); got != want {
+			t.Errorf("at a ratio of %v: %q", ratio, got)
 		}
 	}
 }

@@ -106,14 +106,8 @@ Rows marked ↳ are baselines from the same run. The ratio is the reconciler's r
 Counts and ratios are more portable across machines than times. A result with a range is the median of three trials, unless its note says otherwise.
 
 A *target* is informational, and [Bottlenecks](#bottlenecks) explains any misses.
-A *required* bound catches regressions. It is set with a margin of at least a fifth for noise,
-and more for times, because a virtual machine's speed can vary by a factor of two or three.
-
-The required bounds are known to hold on 2 cores of an AMD EPYC, except for the resend throughput. The rate-limited start of its short trials
-weighs more on such a fast host: 0.9.0 misses that bound too (0.64), and trials of 20,000 messages instead of 3,000 reach 1.03.
-With 0.9.0, all bounds held on 2 cores of a 2.0 GHz Intel Xeon. On a host that needed over twice the Xeon's CPU time per release,
-only the large shop's releases were measured, once, with TESTFLAGS='-run LargeShopReleases'. Their bounds held there too: releases against River (1.63),
-the purchase P99 against its baseline (1.12), and releases on a busy core (0.17).
+A *required* bound catches regressions, and fails the run. Bounds on times are loose, because a virtual machine's speed can vary by a factor of two or three.
+Some bounds on counts and ratios are within a fifth of the result.
 
 ## A large shop under load
 
@@ -121,7 +115,9 @@ The shop has 10,000 live [buckets](../docs/learn/concepts.md), 100,000 expired o
 settings, with ` + "`mode: act` and `returns.enabled: true`" + `. The release limit is disabled, because it would
 halt this many releases. A proxy adds 1 ms to every Redis and PostgreSQL response and
 counts round trips. RocketMQ is not delayed, because clients connect to the broker's advertised address.
-The baseline loop and job queues use the same proxy and load, but an empty shop. They run in the proxy's process.
+The job queues River and asynq run one job per reservation on 100 workers. They and the baseline loop do not fence, so a late order can oversell.
+They use the same proxy and load, but an empty shop, and run in the proxy's process. Only the daemon's time includes a wait for the next pass.
+asynq and the loop run about 15 minutes before the others, and a virtual machine's speed can change in that time.
 During releases, the cores are divided as in the comparison with River, and River takes turns with the daemon.
 
 %s
@@ -201,10 +197,7 @@ func updateFigures(path string) {
 	check(os.WriteFile(path, []byte(page), 0o644))
 }
 
-// leadMark ends the line that judges the large shop's comparison with River.
-const leadMark = "<!-- lead over River -->"
-
-// withFigures rewrites each number that is followed by <!-- RESULT --> or <!-- RESULT: BASELINE -->, and the line of [leadMark].
+// withFigures rewrites each number that is followed by <!-- RESULT --> or <!-- RESULT: BASELINE -->.
 func withFigures(page string, rows []result) string {
 	update := func(name string, value float64) {
 		mark := "<!-- " + name + " -->"
@@ -215,10 +208,6 @@ func withFigures(page string, rows []result) string {
 		update(r.work, r.value)
 		for _, baseline := range r.beside {
 			update(r.work+": "+baseline.name, baseline.value)
-
-			if r.work == workRelease && baseline.name == riverName {
-				page = regexp.MustCompile(`.*`+leadMark).ReplaceAllLiteralString(page, leadOverRiver(r.against(baseline))+leadMark)
-			}
 		}
 	}
 

@@ -21,8 +21,9 @@ const (
 	withFewerBuyers = ", at 400 purchases per second"
 	// The daemon yields to buyers, so it keeps only a part of its speed without them.
 	minRatioUnderLoad = 0.2
-	// On a congested core it falls to its lowest share. 1.5% at 40 µs per release is 375 per second, a tenth of that speed.
-	minRatioOnABusyCore = 0.1
+	// On a congested core it may fall to its lowest share, 1.5%. The limiter charges a release about 40 µs on every
+	// host, so that share is 375 releases per second. Its pauses take a tenth, and the bound leaves a fifth for noise.
+	minRateOnABusyCore = 375 * 0.9 * 0.8
 )
 
 // A drain is the daemon's work on one backlog of stuck reservations.
@@ -216,14 +217,16 @@ func (s *realShop) measureBusyCore(buyers load, alone drain) {
 
 	withoutBuyers := alone.asReference()
 	withoutBuyers.aim = withoutBuyers.want
-	withoutBuyers.want = bound{atLeast: minRatioOnABusyCore}
+	withoutBuyers.want = bound{}
 
 	rates := inEach(busy.drains, drain.perSecond)
 	s.add(result{
-		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{withoutBuyers},
+		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates,
+		want: bound{atLeast: minRateOnABusyCore}, beside: []reference{withoutBuyers},
 		does: fmt.Sprintf("A competing process interrupts Redis about once a millisecond, so that its core is a fifth idle without releases. "+
 			"Redis uses at most 60%% of it, which allowed %s purchases per second in the last trial.", figure(float64(crowded.rate), "")),
-		limit: "The daemon falls to its lowest share of Redis's time. With so little of the core idle, even that lengthens the purchases' waits.",
+		limit: "The daemon yields to the purchases, down to its lowest share of Redis's time. " +
+			"That share allows the same rate on every host, and the required bound is that rate less a margin.",
 	})
 	s.addLatencies(busy, onABusyCore)
 }

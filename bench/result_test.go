@@ -16,7 +16,7 @@ type result struct {
 	value  float64
 	turns  []float64 // the measurements of which value is the median, if their range is to be shown
 	aim    bound     // is only reported
-	want   bound     // is required; it stands at least a fifth away from what is measured, so that noise does not break it
+	want   bound     // is required, so it needs a margin for noise
 	does   string    // what it guarantees, or how it was measured
 	limit  string    // what keeps it from being better, and so why an aim is missed
 	tenth  string    // the same figure in a shop a tenth the size

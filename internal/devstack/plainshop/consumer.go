@@ -17,6 +17,5 @@ type Consumer interface {
 	Pause()
 	Resume()
 	// CommittedAt is a moment just after the commit of the reservation's order, or the zero time.
-	// It also knows the refusals of [Shop.RefuseBuyers].
 	CommittedAt(reservationID string) time.Time
 }

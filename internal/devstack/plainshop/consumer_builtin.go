@@ -3,7 +3,9 @@ package plainshop
 import (
 	"context"
 	_ "embed"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -51,6 +53,14 @@ func (s *Shop) startBuiltInConsumer(login string) *builtInConsumer {
 	s.tb.Cleanup(watching.Wait)
 
 	return c
+}
+
+// RejectEvery makes the [BuiltIn] consumer's function reject each buyer whose number is a multiple of n.
+func (s *Shop) RejectEvery(n int) {
+	s.tb.Helper()
+
+	check := fmt.Sprintf("BEGIN\n    IF buyer %% %d = 0 THEN PERFORM seckill.refuse('risk_check'); END IF;\n", n)
+	s.Exec(strings.NewReplacer("CREATE FUNCTION", "CREATE OR REPLACE FUNCTION", "BEGIN\n", check).Replace(createOrderSQL))
 }
 
 func (c *builtInConsumer) noteCommits(ctx context.Context) error {

@@ -22,7 +22,6 @@ type insertingConsumer struct {
 	mu        sync.Mutex
 	running   chan struct{}        // closed unless it is paused
 	committed map[string]time.Time // by reservation id
-	refuses   func(userID string) bool
 }
 
 func (s *Shop) startInsertingConsumer(login string) *insertingConsumer {
@@ -64,23 +63,6 @@ func commitOften(ctx context.Context, commit func() error) {
 
 		time.Sleep(250 * time.Millisecond)
 	}
-}
-
-// RefuseBuyers makes the [Inserting] consumer call reject_reservation for some buyers. It grants the privilege for that.
-func (s *Shop) RefuseBuyers(refuses func(userID string) bool) {
-	s.tb.Helper()
-
-	c, ok := s.Consumer.(*insertingConsumer)
-	if !ok {
-		s.tb.Fatal("only the inserting consumer takes a Go function")
-	}
-
-	s.Exec(`GRANT USAGE ON SCHEMA seckill TO plain_consumer; GRANT EXECUTE ON FUNCTION seckill.reject_reservation TO plain_consumer`)
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	c.refuses = refuses
 }
 
 func (c *insertingConsumer) Pause() {
@@ -136,18 +118,8 @@ type orderMessage struct {
 	RequestID     string `json:"request_id"`
 }
 
-func (c *insertingConsumer) answer(ctx context.Context, m orderMessage) (err error) {
-	c.mu.Lock()
-	refuses := c.refuses
-	c.mu.Unlock()
-
-	if refuses != nil && refuses(m.UserID) {
-		_, err = c.db.Exec(ctx, `SELECT seckill.reject_reservation($1, 'risk_check')`, m.ReservationID)
-	} else {
-		_, err = c.db.Exec(ctx, insertOrder, m.ActivityID, m.SKUID, m.UserID, m.ReservationID, m.RequestID)
-	}
-
-	if err != nil {
+func (c *insertingConsumer) answer(ctx context.Context, m orderMessage) error {
+	if _, err := c.db.Exec(ctx, insertOrder, m.ActivityID, m.SKUID, m.UserID, m.ReservationID, m.RequestID); err != nil {
 		return err
 	}
 

@@ -47,8 +47,8 @@ type Options struct {
 	RedisAddr string
 	// TextUserIDs makes the order table's user_id a text column.
 	TextUserIDs bool
-	// GatewayProgram and DaemonProgram replace those binaries, for example with an earlier release.
-	GatewayProgram, DaemonProgram string
+	// GatewayProgram replaces the gateways' binary, for example with an earlier release.
+	GatewayProgram string
 }
 
 // Patient lists the settings that keep a slow machine from looking like an outage.
@@ -80,7 +80,6 @@ type Shop struct {
 	env   []string
 
 	gatewayProgram string
-	daemonProgram  string
 	health         postgresHealth
 
 	mu        sync.Mutex
@@ -97,7 +96,7 @@ func Open(tb testing.TB, stack *devstack.Stack, o Options) *Shop {
 	s := &Shop{
 		Redis: stacktest.RedisTarget{Addrs: []string{redisAddr}}.Client(tb),
 		Keys:  reservation.Keyspace(stacktest.Scope(tb).ActivityID + ":"),
-		tb:    tb, stack: stack, dir: tb.TempDir(), gatewayProgram: o.GatewayProgram, daemonProgram: o.DaemonProgram,
+		tb:    tb, stack: stack, dir: tb.TempDir(), gatewayProgram: o.GatewayProgram,
 		cancelled: map[string]time.Time{},
 	}
 	s.Topic, s.Group = stacktest.Topic(tb, stack, queues)
@@ -203,7 +202,6 @@ func (s *Shop) StartDaemon(settings ...string) *stacktest.Server {
 	settings = append([]string{"RECONCILER_ADMIN_LISTEN=127.0.0.1:0"}, settings...)
 
 	cmd := s.command(s.tb.Context(), settings, "run")
-	cmd.Path = cmp.Or(s.daemonProgram, cmd.Path)
 
 	return stacktest.StartServer(s.tb, cmd)
 }

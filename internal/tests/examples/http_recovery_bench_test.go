@@ -12,68 +12,56 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
 	"github.com/seckill/reconciler/internal/devstack/plainshop"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The last release whose early recovery had no hints.
-const (
-	slowRecoveryVersion = "0.9.0"
-	slowRecoveryCommit  = "c62036cf"
-)
+// The shop rejects 5% of the winners. Another 1%, none of whom it rejects, lose their message.
+const rejectsEvery = 20
 
-func isRefused(userID string) bool    { return must(strconv.Atoi(userID))%20 == 10 }
 func losesMessage(userID string) bool { return must(strconv.Atoi(userID))%100 == 55 }
 
-// recoveryTimes are the rows of the result, with their targets for the P99.
+// recoveryTimes are the rows of the result, with their bounds for the P99 in seconds.
 var recoveryTimes = []struct {
-	name, row string
-	target    time.Duration
-	of        func(crowdResult) []time.Duration
+	name, row        string
+	target, required float64
+	of               func(crowdResult) []time.Duration
 }{
-	{"released", "from a refusal's commit until its unit is on sale", 3 * time.Second, func(r crowdResult) []time.Duration { return r.untilReleased }},
-	{"marked", "from an order's commit until Redis shows it", 3 * time.Second, func(r crowdResult) []time.Duration { return r.untilMarked }},
-	{"resent", "from a lost message to its order", reservation.DefaultPolicy().Settle + 4*time.Second, func(r crowdResult) []time.Duration { return r.untilRecovered }},
+	{"released", "from a rejection until its unit is on sale", 3, 3, func(r crowdResult) []time.Duration { return r.untilReleased }},
+	{"marked", "from an order's commit until Redis shows it", 3, 3, func(r crowdResult) []time.Duration { return r.untilMarked }},
+	{"resent", "from a lost message to its order", 3.5, 5, func(r crowdResult) []time.Duration { return r.untilRecovered }},
 }
 
-// recovery has an entry for each refusal, order and lost message.
+// recovery has an entry for each rejection, order and lost message.
 type recovery struct {
 	untilReleased, untilMarked, untilRecovered []time.Duration
 }
 
 func TestBenchServiceRecovery(t *testing.T) {
 	host := benchpage.Host()
-	_, released := stacktest.CheckOut(t, slowRecoveryCommit)
 	stack := durableStack(t)
 
-	current, all := sizeHTTPSale(t, func(t *testing.T, buyers int) crowdResult {
+	valid, all := sizeHTTPSale(t, func(t *testing.T, buyers int) crowdResult {
 		t.Helper()
-		return sellWithFaults(t, stack, stacktest.Program(t), buyers)
+		return sellWithFaults(t, stack, buyers)
 	})
 
-	var baseline crowdResults
-
-	for range current {
-		if !t.Run(slowRecoveryVersion, func(t *testing.T) { baseline = append(baseline, sellWithFaults(t, stack, released, current[0].buyers)) }) {
-			t.FailNow()
-		}
-	}
-
 	all.wantAllAnswered(t)
-	publishRecovery(t, host, current, baseline)
+	publishRecovery(t, host, valid)
 
 	for _, times := range recoveryTimes {
-		if took := current.seconds(99, times.of); took > times.target.Seconds() {
-			t.Errorf("%s: %.1f s (P99), want at most %s", times.row, took, times.target)
+		if took := valid.seconds(99, times.of); took > times.required {
+			t.Errorf("%s: %.1f s (P99), want at most %v s", times.row, took, times.required)
 		}
 	}
 }
 
-func sellWithFaults(t *testing.T, stack *devstack.Stack, daemon string, buyers int) crowdResult {
+func sellWithFaults(t *testing.T, stack *devstack.Stack, buyers int) crowdResult {
 	t.Helper()
 
-	s := openCrowdedShop(t, stack, plainshop.Options{DaemonProgram: daemon}, rushGateways, buyers/buyersPerUnit)
-	s.RefuseBuyers(isRefused)
+	s := openCrowdedShop(t, stack, plainshop.Options{Consumer: plainshop.BuiltIn}, rushGateways, buyers/buyersPerUnit)
+	s.RejectEvery(rejectsEvery)
 
 	s.crowd.lossy = &httpPool{addr: s.StartLossyGateway().Addr}
 	t.Cleanup(s.crowd.lossy.close)
@@ -91,15 +79,24 @@ func sellWithFaults(t *testing.T, stack *devstack.Stack, daemon string, buyers i
 	for _, v := range visits {
 		if id := v.Last().ReservationID; id != "" {
 			hash := must(s.Redis.HGetAll(t.Context(), s.Keys.Reservation(scope, id)).Result())
-			r.addWinner(reservation.NewMember(scope, id, hash).Reservation, s.Consumer.CommittedAt(id))
+			r.addWinner(reservation.NewMember(scope, id, hash).Reservation, s.decidedAt(id))
 		}
 	}
 
 	if len(r.untilReleased) == 0 || len(r.untilRecovered) == 0 {
-		t.Fatalf("%d refusals and %d lost messages, want some of each", len(r.untilReleased), len(r.untilRecovered))
+		t.Fatalf("%d rejections and %d lost messages, want some of each", len(r.untilReleased), len(r.untilRecovered))
 	}
 
 	return r
+}
+
+// decidedAt is the commit of the reservation's order, or else the moment just before the commit of its rejection.
+func (s *crowdedShop) decidedAt(reservationID string) time.Time {
+	if committed := s.Consumer.CommittedAt(reservationID); !committed.IsZero() {
+		return committed
+	}
+
+	return saletest.Value[time.Time](s.t, s.DB, `SELECT claimed_at FROM seckill.reservation_claim WHERE reservation_id = $1`, reservationID)
 }
 
 // addWinner takes a decided reservation. Redis and the consumer share this host's clock.
@@ -117,7 +114,7 @@ func (r *recovery) addWinner(decided reservation.Reservation, committed time.Tim
 	}
 }
 
-// soldAgain is the percentage of refused units that another buyer of the rush has reserved. With 2,000 units, 105 refusals
+// soldAgain is the percentage of rejected buyers' units that another buyer of the rush has reserved. With 2,000 units, 105 rejections
 // and 2,100 reservations, it is 100 of 105.
 func soldAgain(r crowdResult) float64 {
 	reservations := len(r.untilReleased) + len(r.untilMarked)
@@ -125,25 +122,22 @@ func soldAgain(r crowdResult) float64 {
 	return 100 * float64(reservations-r.units) / float64(len(r.untilReleased))
 }
 
-func publishRecovery(t *testing.T, host string, current, baseline crowdResults) {
+func publishRecovery(t *testing.T, host string, runs crowdResults) {
 	t.Helper()
 
 	var rows strings.Builder
 
 	for _, times := range recoveryTimes {
-		p99 := fmt.Sprintf("%.1f", current.seconds(99, times.of))
+		took := runs.seconds(99, times.of)
+		p99 := fmt.Sprintf("%.1f", took)
 		benchpage.Headline(t, "recovery "+times.name+" P99", p99)
-		fmt.Fprintf(&rows, "| %s, P99 | %s s | %.1f s | %.0f s |\n", times.row, p99, baseline.seconds(99, times.of), times.target.Seconds())
+		fmt.Fprintf(&rows, "| %s, P99 | %s s | %s | %v s |\n", times.row, p99, target(fmt.Sprint(times.target, " s"), took <= times.target), times.required)
 	}
 
-	share := fmt.Sprintf("%.0f", benchpage.Median(current, soldAgain))
-	benchpage.Headline(t, "recovery sold again", share)
+	benchpage.Publish(t, "http-recovery", fmt.Sprintf(`%s buyers and %s units, on %s. Medians of %d runs.
 
-	benchpage.Publish(t, "http-recovery", fmt.Sprintf(`%s buyers and %s units, on %s. Runs per daemon: %d. Figures are their medians.
-
-| | this version | %s | target |
+| | measured | target | required |
 |---|---|---|---|
-%s| refused units that were sold again within the rush | %s%% | %.0f%% | |
-`, benchpage.Number(current[0].buyers), benchpage.Number(current[0].units), host, len(current),
-		slowRecoveryVersion, &rows, share, benchpage.Median(baseline, soldAgain)))
+%s| rejected buyers' units that were sold again within the rush | %.0f%% | | |
+`, benchpage.Number(runs[0].buyers), benchpage.Number(runs[0].units), host, len(runs), &rows, benchpage.Median(runs, soldAgain)))
 }

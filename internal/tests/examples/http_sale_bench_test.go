@@ -42,27 +42,22 @@ func TestBenchServiceSale(t *testing.T) {
 
 		slices.Reverse(turns) // so that neither always meets the warmer servers
 
-		r := results[plainshop.Inserting]
-		r.twin = new(results[plainshop.BuiltIn])
+		r := results[plainshop.BuiltIn]
+		r.baseline = new(results[plainshop.Inserting])
 
 		return r
 	})
 
-	comparison, misses := compareWithTwins(valid)
-	publishHTTPSale(t, host, valid, all, comparison) // first, because a failed test publishes nothing
+	publishHTTPSale(t, host, valid, all) // first, because a failed test publishes nothing
+	slices.Concat(all, all.baselines()).wantAllAnswered(t)
+}
 
-	for _, miss := range misses {
-		t.Error(miss)
+func (runs crowdResults) baselines() (baselines crowdResults) {
+	for _, r := range runs {
+		baselines = append(baselines, *r.baseline)
 	}
 
-	slices.Concat(all, all.twins()).wantAllAnswered(t)
-
-	for route, runs := range map[string]crowdResults{"/v1/lookup": valid, "/v1/buy": valid.twins()} {
-		beyondInterval := runs.seconds(99, func(r crowdResult) []time.Duration { return r.beyondInterval })
-		if beyondInterval > 1 {
-			t.Errorf("at %s, winners heard of their orders %.2f s later than one poll interval (P99), want at most 1 s", route, beyondInterval)
-		}
-	}
+	return baselines
 }
 
 // sizeHTTPSale halves the crowd until the load generator keeps its schedule in every run of one size.
@@ -94,12 +89,11 @@ func sizeHTTPSale(t *testing.T, sell func(t *testing.T, buyers int) crowdResult)
 	return valid, all
 }
 
-// sellAndKill kills one instance once a tenth of the units are reserved. With the built-in consumer, the apps use /v1/buy.
+// sellAndKill kills one instance once a tenth of the units are reserved.
 func sellAndKill(t *testing.T, stack *devstack.Stack, consumer plainshop.ConsumerKind, buyers int) crowdResult {
 	t.Helper()
 
 	s := openCrowdedShop(t, stack, plainshop.Options{Consumer: consumer}, rushGateways, buyers/buyersPerUnit)
-	s.crowd.repeatsBuy = consumer == plainshop.BuiltIn
 	stock := s.Keys.Stock(reservation.Scope{ActivityID: plainshop.Activity, SKUID: plainshop.SKU, Version: 1})
 	doomed := s.gateways[0]
 	s.gateways = s.gateways[1:]
@@ -126,53 +120,77 @@ func sellAndKill(t *testing.T, stack *devstack.Stack, consumer plainshop.Consume
 	return r
 }
 
+// The targets of the sale. A miss is published, and fails nothing, because it depends on the host's spare cores.
+const (
+	maxFinalAnswerRatio   = 1.5 // of the P99, to the baseline's
+	maxSecondsBeyondAPoll = 1.0
+)
+
+// target words a target as the page shows it.
+func target(bound string, met bool) string {
+	if met {
+		return "≤ " + bound
+	}
+
+	return "≤ " + bound + " missed"
+}
+
 // publishHTTPSale takes the timings from the valid runs. A missing or false answer counts in any run.
-func publishHTTPSale(t *testing.T, host string, valid, all crowdResults, comparison string) {
+func publishHTTPSale(t *testing.T, host string, valid, all crowdResults) {
 	t.Helper()
 
-	quoted := func(name, figure string) string {
-		benchpage.Headline(t, "http "+name, figure)
-
-		return figure
-	}
-	times := func(name string, of func(crowdResult) []time.Duration) string {
-		return fmt.Sprintf("%.2f s | %s s", valid.seconds(50, of), quoted(name+" P99", fmt.Sprintf("%.2f", valid.seconds(99, of))))
-	}
-
 	number := benchpage.Number
-	experience := fmt.Sprintf(`%s buyers compete for %s units over HTTP, and one of three instances is killed.
-Buyers without an answer: %s. False answers: %s. Calls per buyer: %.1f.
+	quoted := func(name string, figure int) string {
+		benchpage.Headline(t, "http "+name, number(figure))
 
-| time | median | P99 |
-|---|---|---|
-| from the click to the first answer, QUEUED or SOLD_OUT | %s |
-| from the click to the final answer, ORDER_CREATED or SOLD_OUT | %s |
-| from an order's commit until its buyer hears of it | %s |
-| the part of that beyond one poll interval | %s |
-`,
-		quoted("buyers", number(valid[0].buyers)), quoted("units", number(valid[0].units)),
-		quoted("unanswered", number(all.unanswered())), quoted("false", number(all.falseAnswers())),
-		valid.callsPerBuyer(),
-		times("first", func(r crowdResult) []time.Duration { return r.untilFirst }),
-		times("final", func(r crowdResult) []time.Duration { return r.untilFinal }),
-		times("heard", func(r crowdResult) []time.Duration { return r.untilHeard }),
-		times("beyond", func(r crowdResult) []time.Duration { return r.beyondInterval }))
+		return number(figure)
+	}
 
-	benchpage.PublishOn(t, benchpage.PerformancePage, "http-sale", experience)
-	benchpage.Publish(t, "http-sale", fmt.Sprintf(`[Performance](../docs/reference/performance.md#what-a-buyer-experiences) has the crowd and its times.
-Times are medians of %d runs, and the counts below are their totals. Load generator, gateways, consumer, daemon and all three servers share %s.
+	benchpage.Publish(t, "http-sale", fmt.Sprintf(`%s buyers and %s units. Times are medians of %d runs, and counts are their totals. Load generator, gateways, consumer, daemon and all three servers share %s.
 
-| largest crowd tried | generator lag, P99 | last order after | calls without a reply | SYSTEM_BUSY replies | by cause | shed, by reason |
-|---|---|---|---|---|---|---|
-| %s | %.2f s | %.1f s | %s | %s | %s | %s |
-
-%s`, len(valid), host, number(all[0].buyers),
-		valid.seconds(99, func(r crowdResult) []time.Duration { return r.lags }), valid.lastOrder(),
+%s
+| largest crowd tried | generator lag, P99 | unanswered | false answers | calls without a reply | SYSTEM_BUSY replies | by cause | shed, by reason |
+|---|---|---|---|---|---|---|---|
+| %s | %.2f s | %s | %s | %s | %s | %s | %s |
+`, quoted("buyers", valid[0].buyers), quoted("units", valid[0].units), len(valid), host, compareWithBaseline(t, valid),
+		number(all[0].buyers), valid.seconds(99, func(r crowdResult) []time.Duration { return r.lags }),
+		quoted("unanswered", all.unanswered()), quoted("false", all.falseAnswers()),
 		number(valid.total(func(r crowdResult) int { return r.noReplies })),
 		number(valid.total(func(r crowdResult) int { return r.busyReplies })),
 		valid.byLabel(func(r crowdResult) map[string]int { return r.busyKinds }),
-		valid.byLabel(func(r crowdResult) map[string]int { return r.shedReasons }),
-		comparison))
+		valid.byLabel(func(r crowdResult) map[string]int { return r.shedReasons })))
+}
+
+// compareWithBaseline returns the table of times, and updates those that other pages quote.
+func compareWithBaseline(t *testing.T, runs crowdResults) string {
+	t.Helper()
+
+	var table strings.Builder
+
+	table.WriteString("| figure | `/v1/buy`, `reconciler consume` | baseline | target |\n|---|---|---|---|\n")
+
+	baselines := runs.baselines()
+	row := func(name string, figure func(crowdResults) float64, aim string) {
+		fmt.Fprintf(&table, "| %s | %.2f | %.2f | %s |\n", name, figure(runs), figure(baselines), aim)
+	}
+	times := func(marker, name string, of func(crowdResult) []time.Duration, aim string) {
+		benchpage.Headline(t, "http "+marker+" P99", fmt.Sprintf("%.2f", runs.seconds(99, of)))
+		row(name+", median (s)", func(r crowdResults) float64 { return r.seconds(50, of) }, "")
+		row(name+", P99 (s)", func(r crowdResults) float64 { return r.seconds(99, of) }, aim)
+	}
+
+	final := func(r crowdResult) []time.Duration { return r.untilFinal }
+	finalRatio := runs.seconds(99, final) / baselines.seconds(99, final)
+	beyond := func(r crowdResult) []time.Duration { return r.beyondInterval }
+
+	times("first", "first answer", func(r crowdResult) []time.Duration { return r.untilFirst }, "")
+	times("final", "final answer", final, target(fmt.Sprint(maxFinalAnswerRatio, " × baseline"), finalRatio <= maxFinalAnswerRatio))
+	times("heard", "commit to answer", func(r crowdResult) []time.Duration { return r.untilHeard }, "")
+	times("beyond", "beyond one poll interval", beyond, target(fmt.Sprint(maxSecondsBeyondAPoll), runs.seconds(99, beyond) <= maxSecondsBeyondAPoll))
+	row("last order (s)", crowdResults.lastOrder, "")
+	row("calls per buyer", crowdResults.callsPerBuyer, "")
+
+	return table.String()
 }
 
 // byLabel lists the totals that are not zero.

@@ -35,10 +35,12 @@ type crowdedShop struct {
 }
 
 // openCrowdedShop returns once each instance has sold a unit of another SKU, so that no start-up is timed.
+// With the built-in consumer, the apps use /v1/buy, as in the guide.
 func openCrowdedShop(t *testing.T, stack *devstack.Stack, o plainshop.Options, instances, units int) *crowdedShop {
 	t.Helper()
 
 	s := &crowdedShop{Shop: plainshop.Open(t, stack, o), t: t, units: units}
+	s.crowd.repeatsBuy = o.Consumer == plainshop.BuiltIn
 	s.CreateSale(plainshop.SKU, units, 1)
 	s.CreateSale(soldOutSKU, instances, 1)
 	daemon := s.StartDaemon()
@@ -85,16 +87,16 @@ type crowdResult struct {
 
 	busyKinds, shedReasons map[string]int
 
-	twin *crowdResult // the same sale with /v1/buy and the built-in consumer, if it was played
+	baseline *crowdResult // the same sale with /v1/reserve and the inserting consumer, if it was played
 }
 
-// lag is how late the load generator was (P99), in the worse of the sale and its twin.
+// lag is how late the load generator was (P99), in the worse of the sale and its baseline.
 func (r *crowdResult) lag() time.Duration {
-	if r.twin == nil {
+	if r.baseline == nil {
 		return percentile(r.lags, 99)
 	}
 
-	return max(percentile(r.lags, 99), r.twin.lag())
+	return max(percentile(r.lags, 99), r.baseline.lag())
 }
 
 // sell lets in more buyers than there are units, and waits for all orders.

@@ -45,9 +45,6 @@ func TestBenchSale(t *testing.T) {
 		t.Fatal("the crowd was not generated on time: repeat on an idle machine, or with fewer -thousands")
 	}
 	r.publish(t)
-	benchpage.Headline(t, "rush buyers", benchpage.Number(r.buyers))
-	benchpage.Headline(t, "rush unanswered", benchpage.Number(r.busy))
-	benchpage.Headline(t, "rush last order", fmt.Sprintf("%.0f", r.lastOrder.Seconds()))
 	if r.busy > 0 || r.lastOrder > time.Minute {
 		t.Errorf("%d buyers without an answer, and the last order after %s; want none, and at most a minute", r.busy, r.lastOrder)
 	}

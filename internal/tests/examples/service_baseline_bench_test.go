@@ -120,11 +120,11 @@ func TestBenchServiceSavings(t *testing.T) {
 	row("per purchase: Redis", "", func(r savingsRound) float64 { return r.redis })
 	row("per purchase: brokers", "", func(r savingsRound) float64 { return r.broker })
 
-	benchpage.Publish(t, "http-savings", fmt.Sprintf(`Medians of %d alternating runs of %s refusals and %s purchases by %d concurrent callers, on %s.
+	t.Logf(`Medians of %d alternating runs of %s refusals and %s purchases by %d concurrent callers, on %s.
 
 | CPU time | this version | %s | ratio | target |
 |---|---|---|---|---|
-%s`, httpRounds, benchpage.Number(httpRefusals / *shrink), benchpage.Number(httpBuyers / *shrink), httpCallers, host, baselineVersion, &rows))
+%s`, httpRounds, benchpage.Number(httpRefusals / *shrink), benchpage.Number(httpBuyers / *shrink), httpCallers, host, baselineVersion, &rows)
 
 	wantRatio(t, "Redis's CPU time per sold-out answer", refusal, maxRefusalRatio)
 	wantRatio(t, "the CPU time per purchase", purchase, maxPurchaseRatio)
@@ -166,13 +166,14 @@ func TestBenchServiceWithASlowBroker(t *testing.T) {
 		})
 
 		comparisons = append(comparisons, c)
-		rows.WriteString(c.row("this version", c.current) + c.row(baselineVersion, c.baseline))
+		rows.WriteString(c.row(c.current))
+		t.Logf("%s: %s", baselineVersion, c.row(c.baseline))
 	}
 
 	benchpage.Publish(t, "http-slow-broker", fmt.Sprintf(`%s buyers and %s units, with one instance and no proxy, on %s. Runs per row: %d. Times are medians, and counts are totals.
 
-| broker | service | shed for the send backlog | all SYSTEM_BUSY replies | first answer, P99 | last order after | ratio |
-|---|---|---|---|---|---|---|
+| broker | shed for the send backlog | all SYSTEM_BUSY replies | first answer, P99 | last order after |
+|---|---|---|---|---|
 %s`, benchpage.Number(slowSaleBuyers), benchpage.Number(slowSaleUnits), host, *benchpage.Runs, &rows))
 
 	for _, c := range comparisons {
@@ -205,11 +206,11 @@ type slowComparison struct {
 
 func shedForBacklog(r crowdResult) int { return r.shedReasons["send_backlog"] }
 
-func (c slowComparison) row(version string, runs crowdResults) string {
+func (c slowComparison) row(runs crowdResults) string {
 	busy := runs.total(func(r crowdResult) int { return r.busyReplies })
 
-	return fmt.Sprintf("| %s | %s | %s | %s | %.1f s | %.1f s | %.2f |\n", c.broker, version,
-		benchpage.Number(runs.total(shedForBacklog)), benchpage.Number(busy), runs.firstAnswer(99), runs.lastOrder(), runs.lastOrder()/c.baseline.lastOrder())
+	return fmt.Sprintf("| %s | %s | %s | %.1f s | %.1f s |\n", c.broker,
+		benchpage.Number(runs.total(shedForBacklog)), benchpage.Number(busy), runs.firstAnswer(99), runs.lastOrder())
 }
 
 func (c slowComparison) wantTargets(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 
 var baselineScript = flag.String("baseline-script", "testdata/baseline.lua", "the reserve script that the baseline calls")
 
-// baseline works like the original design's wrapper: it formats each key, and makes one script call within 40 ms.
+// baseline is a plain gateway: it formats each key, and makes one script call within 40 ms.
 type baseline struct {
 	gateway // for marks
 	rdb     redis.UniversalClient

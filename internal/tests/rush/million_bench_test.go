@@ -57,8 +57,6 @@ func TestBenchMillion(t *testing.T) {
 	}
 	headline := results[0]
 	benchpage.Publish(t, "million", table.String())
-	benchpage.Headline(t, "million unanswered", benchpage.Number(headline.unanswered))
-	benchpage.Headline(t, "million P99", fmt.Sprintf("%.1f", headline.P99))
 	if headline.ratio > 2 || headline.PeakGB >= 1.4 {
 		t.Errorf("P99 is %.2f times Redis's CPU time, with %.2f GB; want at most 2, with under 1.4", headline.ratio, headline.PeakGB)
 	}

@@ -1,4 +1,4 @@
--- The benchmark's baseline: the Redis commands that the original design's script issues for a new request.
+-- The benchmark's baseline: a plain reserve script, which writes the contract's records for a new request.
 -- It checks neither key types nor the format of ids, so it is not safe for a sale.
 local request, id, user = ARGV[1], ARGV[2], ARGV[5]
 for _, i in ipairs{1, 2, 5, 10} do
