@@ -37,8 +37,8 @@ type evening struct {
 }
 
 var eveningReasons = map[string]map[string]string{
-	"en":    {"lost": "lost in a Redis failover", "roll": "second round", "delivery": "a second delivery"},
-	"zh-CN": {"lost": "Redis 故障切换时丢失", "roll": "第二轮", "delivery": "第二批到货"},
+	"en":    {"lost": "lost in a Redis failover", "roll": "new start time", "delivery": "a second delivery"},
+	"zh-CN": {"lost": "Redis 故障切换时丢失", "roll": "调整开售时间", "delivery": "第二批到货"},
 }
 
 func newEvening(browser context.Context, t *testing.T, axe, language string) *evening {
