@@ -166,6 +166,7 @@ CREATE TABLE seckill.incident (
     intermittent boolean NOT NULL,
     title_en text NOT NULL,
     title_zh text NOT NULL,
+    extent bigint NOT NULL DEFAULT 0,
     CONSTRAINT incident_pkey PRIMARY KEY (problem, activity_id, started_at)
 );
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.incident TO seckill_daemon;

@@ -36,10 +36,11 @@ func newStatus(a *app) *cobra.Command {
 		Use:   "status",
 		Short: "Show whether customers can buy, whether money is at risk, and what to do",
 		Long: `The first three lines show what cannot be sold, the worst risk and the next step. They are
-followed by other problems, the readiness of the next sale, the units of running activities,
-and the gateway service's instances. In case of trouble, in observe mode, with --all, or if the
-output is not a terminal, it adds the leader, and the undecided reservations with what they
-wait for. Nothing is changed.
+followed by other problems, the readiness of the next sale and of the first one within a day
+that is not ready, the units of running activities, the consumers' backlog, and the gateway
+service's instances. In case of trouble, in observe mode, with --all, or if the output is not a
+terminal, it adds the leader, and the undecided reservations with what they wait for. Nothing
+is changed.
 
 It exits with 0 whatever it finds, or with 3 if some data could not be read. If Redis or
 PostgreSQL is down, it still shows the data from the other.`,
@@ -111,6 +112,7 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 		addProblems(sheet, s.StatusSummary, all)
 		out.a.addNextSale(sheet, s.StatusSummary, all)
 		out.a.addRunning(sheet, s.Running, all)
+		addConsumers(sheet, s.StatusSummary.Consumers, all)
 
 		// Scripts may read the details. In observe mode, operators come to see what the daemon would decide.
 		healthy := s.StatusSummary.Level == inspect.Good && len(s.Incomplete) == 0

@@ -13,18 +13,15 @@ import (
 )
 
 func (a *app) addNextSale(sheet *tabular.Sheet, h inspect.StatusSummary, all bool) {
-	next := h.NextSale
-	if next == nil {
-		return
-	}
-
-	sheet.Line(texts.Say("status.next_sale", "activity", next.ActivityID, "at", a.stamp(next.StartsAt), "verdict", next.Verdict()))
-	for _, line := range next.Lines(all) {
-		if !strings.Contains(h.Next.Detail.EN, line.EN) { // the next step has said it
-			sheet.Line(texts.Verbatim("- " + line.In(sheet.Language)))
+	for _, next := range h.SalesAhead() {
+		sheet.Line(texts.Say("status.next_sale", "activity", next.ActivityID, "at", a.stamp(next.StartsAt), "verdict", next.Verdict()))
+		for _, line := range next.Lines(all) {
+			if !strings.Contains(h.Next.Detail.EN, line.EN) { // the next step has said it
+				sheet.Line(texts.Verbatim("- " + line.In(sheet.Language)))
+			}
 		}
+		sheet.Gap()
 	}
-	sheet.Gap()
 }
 
 func (a *app) addRunning(sheet *tabular.Sheet, activities []inspect.RunningActivity, all bool) {
@@ -55,5 +52,15 @@ func (a *app) addRunning(sheet *tabular.Sheet, activities []inspect.RunningActiv
 		counted := texts.Say("status.counted", "time", inspect.Duration(time.Since(sum.CountedAt)))
 		sheet.Line(texts.Sentences(counted, sum.Omission()))
 	}
+	sheet.Gap()
+}
+
+func addConsumers(sheet *tabular.Sheet, consumers []inspect.Consumer, all bool) {
+	consumers, more := firstRows(consumers, all)
+	for _, c := range consumers {
+		sheet.Line(c.Text())
+	}
+
+	addMore(sheet, more, "--all")
 	sheet.Gap()
 }

@@ -60,6 +60,8 @@ type knownData struct {
 	Compared compared
 	Trends   trends
 	Waiting  inspect.Status
+
+	Incidents incidentList
 }
 
 const (
@@ -100,6 +102,7 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 		orders = c.reconciledOrders(r.Context(), from.Scopes, last)
 		c.recountUndecided(r.Context(), from, orders)
 		scopes := withUndecided(from)
+		asked.Go(func() { data.Known.Incidents = c.recentIncidents(r, from.Scopes) })
 		asked.Go(func() {
 			counting, cancel := c.withPatience(r.Context())
 			defer cancel()

@@ -100,6 +100,7 @@ func (c *Console) readChosen(
 	ctx context.Context, scopes []pgstore.RegisteredScope, chosen reservation.Selection, orders orderCounts, away error,
 ) ([]*versionRow, inspect.StatusSummary) {
 	from := inspect.Sources{Scopes: scopes, PostgresErr: away, Only: func(id reservation.VersionID) bool { return chosen.Matches(id.Scope(0)) }}
+	from.WithNextSale = chosen.SKUID == "" // the page of an activity shows its readiness
 	if away == nil {
 		asking, cancel := c.withPatience(ctx)
 		defer cancel()

@@ -44,15 +44,22 @@ func (b Brokers) OldestMessage(ctx context.Context) (time.Duration, error) {
 	return evidence.OldestMessage(ctx)
 }
 
-// ConsumerGroup reads the group that consumes an activity's order messages.
-func (b Brokers) ConsumerGroup(ctx context.Context, activityID string) worker.Group {
+// ConsumerGroups returns the group that consumes each activity's order messages. Each group is read once.
+func (b Brokers) ConsumerGroups(ctx context.Context, activityIDs []string) []worker.Group {
 	evidence, err := rocketmq.NewRoutedEvidence(b.Settings, registry{store: b.Store}, slog.Default())
 	if err != nil {
-		return worker.Group{Unread: rocketmq.Cause(err), Online: -1}
+		return slices.Repeat([]worker.Group{{Unread: rocketmq.Cause(err), Online: -1}}, len(activityIDs))
 	}
 	defer evidence.Close()
 
-	return evidence.Groups(ctx)[evidence.GroupOf(activityID)]
+	read := evidence.Groups(ctx)
+
+	groups := make([]worker.Group, len(activityIDs))
+	for i, id := range activityIDs {
+		groups[i] = read[evidence.GroupOf(id)]
+	}
+
+	return groups
 }
 
 // registry keeps in PostgreSQL what was seen of queues and consumer groups.

@@ -63,6 +63,9 @@ type Group struct {
 	Online int   `json:"online"`
 	Lag    int64 `json:"lag"` // messages that it has not passed
 
+	Proxied bool      `json:"proxied,omitempty"` // a proxy answered, which lists only its own clients
+	ReadAt  time.Time `json:"read_at,omitzero"`
+
 	Passed   int64 `json:"-"`         // the sum of its offsets
 	OldestMS int64 `json:"oldest_ms"` // when the oldest message that it has not passed was stored
 	// Opaque says that a passed offset is a delivery and no acknowledgement, as under POP.
@@ -71,9 +74,23 @@ type Group struct {
 	Awaits func(position string) (awaits, known bool) `json:"-"`
 
 	// These follow from several readings.
-	PerSecond float64       `json:"per_second"` // messages passed
-	Stuck     time.Duration `json:"stuck"`      // for how long its oldest message has been the same
+	PerSecond  float64       `json:"per_second"` // messages passed
+	Stuck      time.Duration `json:"stuck"`      // for how long its oldest message has been the same
+	Membership Membership    `json:"membership,omitzero"`
 }
+
+// Membership is what the leaders remember of a group's members.
+type Membership struct {
+	HadMembers bool      `json:"had_members"`
+	EmptySince time.Time `json:"empty_since,omitzero"` // zero unless it had members, and has lost them
+	Deserted   bool      `json:"deserted"`             // readings that lie [LongWait] apart, and all between, found it empty
+}
+
+// MembersKnown reports whether Online is the number of its members. A group that no broker knows has none.
+func (g Group) MembersKnown() bool { return g.Online >= 0 && (g.Unread == "" || g.Absent) }
+
+// SameAs reports whether both are readings of one group on one topic.
+func (g Group) SameAs(other Group) bool { return g.Name == other.Name && g.Topic == other.Topic }
 
 // Takes is how long the group needs for its backlog. It is 0 while its speed is not known.
 func (g Group) Takes() time.Duration {

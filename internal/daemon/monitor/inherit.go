@@ -19,6 +19,8 @@ type inheritance struct {
 	mu     sync.Mutex
 	at     time.Time // zero: not read yet under this lease
 	groups []worker.Group
+	// followed starts as groups, and is replaced at each check: see [followMembers].
+	followed []worker.Group
 }
 
 // BeginLeading makes the next measurements start from the stored ones. No job may be running.
@@ -41,6 +43,7 @@ func (m *Monitor) inherit(ctx context.Context) error {
 	now := time.Now()
 	m.inherited.at = now
 	m.inherited.groups = cmp.Or(seen.Waits, &worker.Waits{}).Groups
+	m.inherited.followed = m.inherited.groups
 	m.impacts.inherit(*cmp.Or(seen.Stock, &pgstore.StockImpact{}), now)
 	if c := m.cfg.Returns; c.Enabled {
 		m.returns = blockedReselling{inherited: seen.Reselling, inheritedAt: now, startup: c.Grace + 3*c.Every}
@@ -79,7 +82,7 @@ const speedKnownAfter = 20 * time.Second
 func (h *inheritance) restoreGroups(groups []worker.Group, now time.Time) []worker.Group {
 	groups = slices.Clone(groups)
 	for i, g := range groups {
-		at := slices.IndexFunc(h.groups, func(old worker.Group) bool { return old.Name == g.Name && old.Topic == g.Topic })
+		at := slices.IndexFunc(h.groups, g.SameAs)
 		if at < 0 || g.Lag == 0 {
 			continue
 		}

@@ -29,7 +29,8 @@ type lastWaits struct {
 	mu      sync.Mutex
 	scopes  map[string]time.Duration
 	at      time.Time
-	quietAt time.Time // when "nobody waits" was last stored; zero if something else was stored since
+	quietAt time.Time      // when "nobody waits" was last stored; zero if something else was stored since
+	groups  []worker.Group // as last stored
 }
 
 // RecordCheck exports and stores the result of early recovery's walk, and resolves the tasks whose cause has cleared.
@@ -47,6 +48,8 @@ func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen earlyre
 		return err
 	}
 	seen.Groups = m.inherited.restoreGroups(seen.Groups, time.Now())
+	seen.Groups = followMembers(m.inherited.followed, seen.Groups)
+	m.inherited.followed = seen.Groups
 	m.metrics.SetWaits(seen.Waits, seen.Ended)
 	err := errors.Join(m.recordUnreleased(ctx, seen), m.recordWaits(ctx, seen.Waits))
 	if !seen.Complete {
@@ -68,11 +71,12 @@ func (m *Monitor) recordWaits(ctx context.Context, waits worker.Waits) error {
 	last.scopes, last.at = waits.Scopes, time.Now()
 	last.mu.Unlock()
 	quiet := len(waits.Waits)+waits.Declined+waits.Delivered == 0 && !slices.ContainsFunc(waits.Groups, func(g worker.Group) bool { return g.Absent })
-	if quiet && time.Since(last.quietAt) < renewAfter {
+	if quiet && time.Since(last.quietAt) < renewAfter && looksSame(last.groups, waits.Groups) {
 		return nil
 	}
 	waits.Scopes, waits.Waits = longest(waits.Scopes, maxStoredScopes), bounded(waits.Waits, maxStoredScopes)
 	err := m.stores.Postgres.NoteWaits(ctx, waits)
+	last.groups = waits.Groups
 	if last.quietAt = (time.Time{}); quiet && err == nil {
 		last.quietAt = time.Now()
 	}

@@ -17,6 +17,8 @@ const maxUnsaved = 1000
 type history struct {
 	current map[subject]*episode
 	unsaved []*episode // the oldest first
+
+	symptomSeenAt time.Time // the last poll that found an incident with a symptom
 }
 
 type subject struct{ problem, activityID string }
@@ -25,6 +27,7 @@ type subject struct{ problem, activityID string }
 type episode struct {
 	pgstore.Incident
 
+	worst  presence
 	outage bool
 	fired  bool
 	misses int
@@ -32,11 +35,45 @@ type episode struct {
 	saved  pgstore.Incident
 }
 
-// presence is what one poll has found of a subject.
+// presence is what one poll has found of a subject. Its figures leave out the problems that have a task.
 type presence struct {
-	title          texts.Text
-	withoutTask    int
-	outage, firing bool
+	inspect.Impact
+
+	title       texts.Text // of the problem with the highest count
+	titleCount  int64
+	count       int64 // of all problems
+	withoutTask int
+
+	isSymptom, outage, firing bool
+}
+
+func (p *presence) add(i inspect.Incident) {
+	if i.Count >= p.titleCount {
+		p.title = i.Title
+		p.titleCount = i.Count
+	}
+
+	p.Impact = p.Plus(i.Impact)
+	p.count += i.Count
+	p.withoutTask++
+	p.isSymptom = p.isSymptom || i.IsSymptom
+}
+
+// outdoes reports whether its title has worse figures than an earlier one. Those of waiting buyers are not in the title,
+// so theirs keeps the reason that operators were notified of.
+func (p *presence) outdoes(earlier presence) bool {
+	lastedLonger := p.Buyers == 0 && p.Lasted > earlier.Lasted
+
+	return p.count > earlier.count || (p.count == earlier.count && lastedLonger)
+}
+
+func (p *presence) describe() texts.Text {
+	title := p.title
+	if p.withoutTask > 1 {
+		title = texts.Say("problem.more_alike", "first", title, "n", p.withoutTask-1)
+	}
+
+	return p.Describe(title)
 }
 
 func presences(r reading, notified state) map[subject]presence {
@@ -52,8 +89,7 @@ func presences(r reading, notified state) map[subject]presence {
 			p.firing = p.firing || firing
 
 			if !i.HasTask {
-				p.title = i.Title
-				p.withoutTask++
+				p.add(i)
 			}
 
 			found[key] = p
@@ -82,6 +118,7 @@ func (h *history) observe(began time.Time, r reading, notified state) {
 
 		switch {
 		case present:
+			h.backdate(e, began, p)
 			e.hit(p)
 		case inOutage && !e.outage && !e.Ended: // the outage may hide it
 			e.SeenAt = time.Now()
@@ -94,16 +131,45 @@ func (h *history) observe(began time.Time, r reading, notified state) {
 			delete(h.current, key)
 		}
 	}
+
+	if slices.ContainsFunc(r.troubles, hasSymptom) {
+		h.symptomSeenAt = began
+	}
 }
 
-// hit keeps the title that operators were notified of.
+func hasSymptom(t inspect.Trouble) bool {
+	return slices.ContainsFunc(t.Incidents, func(i inspect.Incident) bool { return i.Lasted > 0 })
+}
+
+// backdate moves an episode's start to that of its first symptom. A cause does not reach back into the time in which
+// another incident had the symptom: an outage did not begin when buyers started to wait for a dead consumer.
+func (h *history) backdate(e *episode, polledAt time.Time, p presence) {
+	if e.worst.Lasted > 0 {
+		return
+	}
+
+	start := polledAt.Add(-p.Lasted)
+	if !p.isSymptom && start.Before(h.symptomSeenAt) {
+		start = h.symptomSeenAt
+	}
+
+	if start.Before(e.StartedAt) {
+		e.StartedAt = start
+	}
+}
+
+// hit keeps the title that operators were notified of, with the worst figures so far.
 func (e *episode) hit(p presence) {
-	if !e.fired && p.withoutTask > 0 {
-		e.fired = p.firing
-		e.Title = p.title
-		if p.withoutTask > 1 {
-			e.Title = texts.Say("problem.more_alike", "first", p.title, "n", p.withoutTask-1)
+	if p.withoutTask > 0 {
+		impact := e.worst.Worst(p.Impact)
+		if !e.fired || p.outdoes(e.worst) {
+			e.worst = p
 		}
+
+		e.worst.Impact = impact
+		e.fired = e.fired || p.firing
+		e.Title = e.worst.describe()
+		e.Extent = max(e.worst.count, int64(impact.Buyers))
 	}
 
 	e.Intermittent = e.Intermittent || e.Ended
@@ -137,6 +203,7 @@ func (h *history) save(ctx context.Context, record func(context.Context, pgstore
 			return err
 		}
 
+		e.RecordedStart = e.StartedAt
 		e.saved = e.Incident
 		e.queued = false
 		h.unsaved = h.unsaved[1:]

@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 )
 
 func TestWhichIncidentsAreRecorded(t *testing.T) {
@@ -84,4 +85,58 @@ func recorded(ctx context.Context, phases []phase) string {
 	notifier.Run(ctx)
 
 	return strings.Join(slices.Sorted(maps.Values(stored)), ", ")
+}
+
+func TestAnIncidentStartsWithItsSymptomAndEndsWithItsWorstFigures(t *testing.T) {
+	t.Parallel()
+
+	// The first buyer has waited since second 0, and polls are at the seconds that the incidents are listed for.
+	waiting := func(problem, reason string, buyers, second int) inspect.Incident {
+		waited := time.Duration(second) * time.Second
+		impact := inspect.Impact{Lasted: waited, Buyers: buyers, LongestWait: waited}
+
+		return inspect.Incident{Impact: impact, Problem: problem, Title: texts.Verbatim(reason), Count: 1, IsSymptom: problem == "queued"}
+	}
+	unsold := func(units int64, second int) inspect.Incident {
+		title := texts.Verbatim(fmt.Sprint(units, " units for ", second))
+
+		return inspect.Incident{Impact: inspect.Impact{Lasted: time.Duration(second) * time.Second}, Problem: "unsold", Title: title, Count: units, IsSymptom: true}
+	}
+
+	for name, c := range map[string]struct {
+		polls map[int]inspect.Incident
+		want  string
+	}{
+		"the figures peak at different times": {
+			map[int]inspect.Incident{60: waiting("queued", "offline", 21, 60), 100: waiting("queued", "offline", 50, 100), 110: waiting("queued", "behind", 4, 110)},
+			"0: 50 buyers have waited up to 110 s for their order: offline",
+		},
+		"units come and go": {map[int]inspect.Incident{60: unsold(2, 60), 70: unsold(9, 70), 80: unsold(9, 80), 90: unsold(1, 90)}, "0: 9 units for 80"},
+		"a cause is found before its symptom": {
+			map[int]inspect.Incident{30: {Problem: "outage", Title: texts.Verbatim("down"), Count: 1}, 60: waiting("outage", "down", 5, 60)},
+			"0: 5 buyers have waited up to 60 s for their order: down",
+		},
+		"a cause takes a symptom over": {
+			map[int]inspect.Incident{100: waiting("queued", "offline", 5, 100), 105: waiting("outage", "down", 5, 105)},
+			"0: 5 buyers have waited up to 100 s for their order: offline, 100: 5 buyers have waited up to 105 s for their order: down",
+		},
+	} {
+		var h history
+		began := time.Now()
+
+		for _, second := range slices.Sorted(maps.Keys(c.polls)) {
+			trouble := inspect.Trouble{Key: "t", Incidents: []inspect.Incident{c.polls[second]}}
+			h.observe(began.Add(time.Duration(second)*time.Second), reading{troubles: []inspect.Trouble{trouble}}, state{firing: []incident{{Trouble: trouble}}})
+		}
+
+		var stored []string
+		err := h.save(t.Context(), func(_ context.Context, i pgstore.Incident) error {
+			stored = append(stored, fmt.Sprint(i.StartedAt.Sub(began).Seconds(), ": ", i.Title))
+			return nil
+		})
+
+		if got := strings.Join(stored, ", "); err != nil || got != c.want {
+			t.Errorf("%s: %s, %v", name, got, err)
+		}
+	}
 }

@@ -28,6 +28,8 @@ type Status struct {
 	Gateways      *Gateways             `json:"gateways,omitempty"`
 	Running       []RunningActivity     `json:"activities,omitempty"`
 	NextSale      *NextSale             `json:"next_sale,omitempty"`
+	FirstUnready  *NextSale             `json:"first_unready_sale,omitempty"` // within a day; it may be next_sale
+	Consumers     []ConsumerGroup       `json:"consumers,omitempty"`
 	// NeverFenced are the scopes whose releases wait for their first fencing.
 	NeverFenced []string   `json:"awaits_first_fencing,omitempty"`
 	Leftovers   []Leftover `json:"leftovers,omitempty"`
@@ -88,8 +90,9 @@ func OfStatus(s inspect.Status) Status {
 	v := Status{
 		Schema: 1, Mode: OfMode(s.Mode), Waiting: NonNil(s.Waiting), Checked: s.Checked, Truncated: s.Truncated, StatusSummary: s.StatusSummary, NotReady: s.NotReady,
 		Incomplete: NonNil(s.Incomplete), Scopes: []Backlog{}, Halts: []Task{}, Jobs: []Job{}, Gateways: ofGateways(s.Gateways),
-		Running: ofRunning(s.Running), NextSale: ofNextSale(s.StatusSummary.NextSale),
-		Lease: Lease{s.Lease.Held, s.Lease.Holder, OrNull(s.Lease.AcquiredAt), OrNull(s.Lease.HeartbeatAt)},
+		Running: ofRunning(s.Running), NextSale: ofNextSale(s.StatusSummary.NextSale), FirstUnready: ofNextSale(s.StatusSummary.FirstUnready),
+		Consumers: ofConsumers(s.StatusSummary.Consumers),
+		Lease:     Lease{s.Lease.Held, s.Lease.Holder, OrNull(s.Lease.AcquiredAt), OrNull(s.Lease.HeartbeatAt)},
 	}
 	if s.PostgresErr == nil {
 		v.OpenTasks = new(len(s.Tasks))

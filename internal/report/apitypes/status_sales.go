@@ -33,7 +33,7 @@ func ofRunning(activities []inspect.RunningActivity) (views []RunningActivity) {
 	return views
 }
 
-// NextSale is the readiness of the next activity.
+// NextSale is the readiness of an activity that has not started.
 type NextSale struct {
 	ActivityID string             `json:"activity_id"`
 	StartsAt   time.Time          `json:"starts_at"`
@@ -59,4 +59,29 @@ func ofNextSale(r *readiness.Report) *NextSale {
 	}
 
 	return next
+}
+
+// ConsumerGroup is the group of a sale that is open or near. What is unknown is null.
+type ConsumerGroup struct {
+	Group      string     `json:"group"`
+	Topic      string     `json:"topic"`
+	Members    *int       `json:"members"`
+	Backlog    *int64     `json:"backlog"` // in messages
+	MeasuredAt *time.Time `json:"measured_at"`
+}
+
+func ofConsumers(consumers []inspect.Consumer) (views []ConsumerGroup) {
+	for _, c := range consumers {
+		view := ConsumerGroup{Group: c.Name, Topic: c.Topic, MeasuredAt: OrNull(c.ReadAt)}
+		if c.MembersKnown() {
+			view.Members = new(c.Online)
+		}
+		if c.BacklogKnown() {
+			view.Backlog = new(c.Lag)
+		}
+
+		views = append(views, view)
+	}
+
+	return views
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -67,6 +68,7 @@ func (i *Inspector) explain(ctx context.Context, id string, where []candidate, n
 		i.readGate(ctx, &e)
 	}
 	e.Story, e.Next = i.story(ctx, e, member), now.next(e, i.Config)
+	e.addWaitReason(func() worker.Group { return i.consumerGroup(ctx, e.Scope.ActivityID) })
 	return e
 }
 

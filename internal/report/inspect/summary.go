@@ -45,7 +45,10 @@ type StatusSummary struct {
 	// AllNotices is Notices without the limit on those about replaced rounds.
 	AllNotices []texts.Text `json:"-"`
 
-	NextSale *readiness.Report `json:"-"` // see [Sources].WithNextSale
+	NextSale     *readiness.Report `json:"-"` // see [Sources].WithNextSale
+	FirstUnready *readiness.Report `json:"-"` // it may be NextSale
+
+	Consumers []Consumer `json:"-"` // the groups of the sales that are open or near
 
 	Leftovers    []Leftover `json:"-"`
 	LeftoversErr error      `json:"-"` // why some may be missing
@@ -88,14 +91,16 @@ func (h StatusSummary) Summary() texts.Text {
 func (f *facts) summary() StatusSummary {
 	sales := f.sales()
 	waits := f.waiting()
-	symptoms := slices.Concat(stuckBuyers(waits), f.stockImpact(sales), f.doubts(sales), f.unreadySales())
+	deserted, uncheckedGroups := f.desertedGroups(sales)
+	symptoms := slices.Concat(deserted, f.stuckBuyers(waits), f.stockImpact(sales), f.doubts(sales), f.unreadySales())
 	h := StatusSummary{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: slices.Concat(sales.stopped, sales.paused), Sales: sales.status}
 	h.Selling, h.Money, h.Next = f.selling(sales, waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
 	h.Selling = f.withGateways(h.Selling, h.Todo)
 	h.Tasks = f.worstTasks()
 	h.AtStake = f.atStake(sales)
 	h.PostgresDown = f.postgresDown
-	h.Unchecked = f.uncheckedTroubles()
+	h.Unchecked = append(f.uncheckedTroubles(), uncheckedGroups...)
+	h.Consumers = f.consumers(sales)
 	h.Notices = f.unsoldNotices()
 	f.addNextSale(&h)
 	f.addLeftovers(&h)
@@ -308,7 +313,8 @@ type Sources struct {
 
 	Rolled RolledUnits // only where an operator reads the summary, because finding them counts orders
 
-	// WithNextSale also judges the next activity that starts within a day, which takes requests to RocketMQ.
+	// WithNextSale also judges the activities that start within a day, which takes requests to RocketMQ. With Only, it
+	// judges the chosen ones whenever they start.
 	WithNextSale bool
 
 	// Only chooses the sales that the status summary is about; nil means all. What concerns the whole installation stays.
@@ -340,8 +346,10 @@ type facts struct {
 	withoutUnit    []pgstore.SaleImpact       // active orders for which Redis holds no unit
 	awaitingUnit   map[reservation.Scope]bool // the buckets in which such an order is recorded as waiting
 
-	upcoming []readiness.Report // the earliest first, and without the services
-	nextSale *readiness.Report
+	upcoming     []readiness.Report // the earliest first, and without the services
+	nextSale     *readiness.Report
+	firstUnready *readiness.Report
+	liveGroups   []worker.Group // read for the next sale
 
 	unregistered []reservation.VersionID // our sales that neither the registry nor a task knows
 	unsearched   bool                    // the search for those has failed

@@ -35,6 +35,9 @@ type Problem struct {
 	risk        taskkind.Risk
 	count       int64
 	affected    byActivity // by the symptoms that it explains
+	impact      impacts    // of those symptoms
+	isSymptom   bool       // no cause explains it
+	reason      texts.Text // of waiting buyers: Title without their figures
 	stops       bool       // it keeps a sale from selling
 	routine     bool       // it may be maintenance, which needs nobody unless it lasts
 	suspension  bool       // the views are suspended, so every read of orders fails
@@ -465,7 +468,7 @@ func (f *facts) warnings(s sales) (all []Problem) {
 		title := texts.Say("problem.broker_disk", "broker", name, "percent", int(f.seen.Disks[name]*100+0.5))
 		add(Problem{Title: title, Step: texts.Sentences(sentence(title), remedy("disk_full")), Command: "reconciler doctor", kind: kindBrokerDisk})
 	}
-	for _, g := range f.absentGroups() {
+	for _, g := range absentGroups(f.measuredGroups()) {
 		if s.open+s.soldOut > 0 {
 			add(Problem{Title: g, Step: remedy(rocketmq.UnknownGroup), Command: "reconciler doctor", kind: rocketmq.UnknownGroup})
 		}
@@ -555,6 +558,8 @@ func (h StatusSummary) troubleOf(p Problem) Trouble {
 	case p.reminder != "":
 		t.Key = p.reminder
 		t.Reminder = true
+	case p.kind == kindNoConsumer:
+		t.Key = noConsumerKey(p.cause)
 	case p.kind == kindRollUnfinished:
 		t.Key += " " + p.version.ActivityID
 		t.Title = h.rollTitle(p)

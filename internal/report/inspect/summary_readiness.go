@@ -3,6 +3,7 @@ package inspect
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// readReadiness judges the activities that start soon enough to notify and, for an operator, the next one.
+// readReadiness judges the activities that start soon enough to notify and, for an operator, those of the next day.
 func (f *facts) readReadiness(ctx context.Context) {
 	activities := f.upcomingActivities()
 	if len(activities) == 0 {
@@ -33,17 +34,33 @@ func (f *facts) readReadiness(ctx context.Context) {
 	}
 
 	if f.WithNextSale {
-		// Of several that start together, the one that needs an operator is named.
-		unready := slices.IndexFunc(f.upcoming, func(r readiness.Report) bool {
-			return r.StartsAt.Equal(f.upcoming[0].StartsAt) && r.State == readiness.NotReady
-		})
-		next := activities[max(unready, 0)]
-		f.nextSale = new(readiness.Judge(next, stock, f.readServices(ctx, next[0].ActivityID)))
+		f.judgeWithServices(activities, stock, f.readServices(ctx, activities))
+	}
+}
+
+// judgeWithServices finds the next activity, and the first one that is not ready.
+func (f *facts) judgeWithServices(activities [][]readiness.Sale, stock readiness.Stock, services map[string]*readiness.Services) {
+	for _, sales := range activities {
+		own := services[sales[0].ActivityID]
+		if own != nil {
+			f.liveGroups = append(f.liveGroups, own.Group())
+		}
+
+		report := readiness.Judge(sales, stock, own)
+		f.nextSale = cmp.Or(f.nextSale, &report)
+		if report.State == readiness.NotReady {
+			f.firstUnready = cmp.Or(f.firstUnready, &report)
+		}
+	}
+
+	// Of several that start together, the one that needs an operator is named.
+	if f.firstUnready != nil && f.firstUnready.StartsAt.Equal(f.nextSale.StartsAt) {
+		f.nextSale = f.firstUnready
 	}
 }
 
 // readServices is nil while PostgreSQL is down. The stock is then unchecked, so no activity reads as ready.
-func (f *facts) readServices(ctx context.Context, activityID string) *readiness.Services {
+func (f *facts) readServices(ctx context.Context, activities [][]readiness.Sale) map[string]*readiness.Services {
 	if f.postgresDown {
 		return nil
 	}
@@ -53,7 +70,12 @@ func (f *facts) readServices(ctx context.Context, activityID string) *readiness.
 		from.Redis = f.Redis
 	}
 
-	return readiness.ReadServices(ctx, from, activityID)
+	ids := make([]string, len(activities))
+	for i, sales := range activities {
+		ids[i] = sales[0].ActivityID
+	}
+
+	return readiness.ReadServices(ctx, from, ids...)
 }
 
 // upcomingActivities returns the unstarted sales of the activities that [facts.readReadiness] judges, the earliest first.
@@ -75,8 +97,11 @@ func (f *facts) upcomingActivities() [][]readiness.Sale {
 	sales := slices.DeleteFunc(readiness.SalesOf(buckets), func(s readiness.Sale) bool { return s.Started || !f.covers(s.VersionID) })
 
 	within := readiness.Lead
-	if f.WithNextSale && len(sales) > 0 && sales[0].StartsWithin(readiness.Horizon, f.now) {
-		within = max(within, sales[0].StartsAt.Sub(f.now))
+	switch {
+	case f.WithNextSale && f.Only != nil:
+		within = math.MaxInt64
+	case f.WithNextSale:
+		within = readiness.Horizon
 	}
 
 	return slices.DeleteFunc(readiness.ByActivity(sales), func(sales []readiness.Sale) bool { return !sales[0].StartsWithin(within, f.now) })
@@ -127,9 +152,17 @@ func (f *facts) uncheckedTroubles() []string {
 // addNextSale changes no level. But beside a sale that is not ready, the summary does not say that nothing needs an operator.
 func (f *facts) addNextSale(h *StatusSummary) {
 	h.NextSale = f.nextSale
-	if f.nextSale != nil && f.nextSale.State == readiness.NotReady && len(h.Todo) == 0 {
+	h.FirstUnready = f.firstUnready
+	if f.firstUnready != nil && len(h.Todo) == 0 {
 		h.Next.Short = texts.Say("todo.not_urgent")
 	}
+}
+
+// SalesAhead returns the next activity, and the first one that is not ready if that is another.
+func (h StatusSummary) SalesAhead() []*readiness.Report {
+	ahead := slices.Compact([]*readiness.Report{h.NextSale, h.FirstUnready})
+
+	return slices.DeleteFunc(ahead, func(r *readiness.Report) bool { return r == nil })
 }
 
 // nothingOnSale is the first answer while no sale is open.

@@ -59,8 +59,11 @@ func (f *facts) diagnose(s sales, symptoms []symptom) (todo []Problem) {
 			cause = causes.add(*choice)
 		} else if cause == nil {
 			cause = causes.add(sym.Problem)
+			cause.isSymptom = true
+			cause.impact = nil
 		}
 		cause.notifies = max(cause.notifies, sym.notifies)
+		cause.impact = cause.impact.plus(sym.impact)
 		cause.hidesOrders = cause.hidesOrders || slices.Contains(sym.hides, OrdersWithoutStock)
 		cause.holdsUnits = cause.holdsUnits || sym.impacts == UnitsUnsold
 		if sym.impacts != "" {
@@ -116,6 +119,8 @@ type waiting struct {
 	reason, step texts.Text
 	kinds        []string // of the causes that stand for the same trouble
 	buyers       byActivity
+	impact       impacts
+	offline      *worker.Group // their group, if it has no members
 }
 
 // waiting sums up the long waits of the sales, the longest first.
@@ -124,11 +129,13 @@ func (f *facts) waiting() (all []waiting) {
 		if w.Longest < worker.LongWait || !f.covers(w.Sale) {
 			continue
 		}
-		one := f.explain(w)
+		one := explainWait(w, f.measuredGroups())
 		one.buyers = byActivity{w.Sale.ActivityID: int64(w.Buyers)}
+		one.impact = impactOfWait(w)
 		if i := slices.IndexFunc(all, one.sameIncident); i >= 0 {
 			all[i].Buyers += w.Buyers
 			all[i].buyers = all[i].buyers.plus(one.buyers)
+			all[i].impact = all[i].impact.plus(one.impact)
 		} else {
 			all = append(all, one)
 		}
@@ -141,10 +148,10 @@ func (w waiting) sameIncident(other waiting) bool {
 	return w.reason == other.reason && w.harmless == other.harmless && (!heldByLimit(w.Wait) || w.Sale.ActivityID == other.Sale.ActivityID)
 }
 
-func (f *facts) explain(w worker.Wait) waiting {
+func explainWait(w worker.Wait, groups []worker.Group) waiting {
 	one := waiting{Wait: w, kinds: []string{reservation.TaskEvidenceStuck, rocketmq.UnknownGroup}}
 	sends := []string{reservation.TaskSendBlocked, reservation.TaskSendRefused, kindBrokerDisk}
-	switch groups := f.seen.Waits.Groups; {
+	switch {
 	case w.Cause == worker.WaitUnsent:
 		one.reason, one.step, one.kinds = texts.Say("wait.unsent"), texts.Say("wait.unsent_step"), sends
 	case w.Cause == worker.WaitLost:
@@ -160,11 +167,14 @@ func (f *facts) explain(w worker.Wait) waiting {
 	case w.Cause == worker.WaitQueued && w.Group >= 0 && w.Group < len(groups):
 		one.reason, one.step = explainGroup(groups[w.Group])
 		one.harmless = groups[w.Group].Drains(w.Left)
+		if groups[w.Group].Online == 0 {
+			one.offline = &groups[w.Group]
+		}
 	case w.Cause == worker.WaitQueued:
 		one.reason, one.step = texts.Say("wait.queued"), remedy("message_pending")
 	default:
 		one.reason, one.step = texts.Say("wait.unknown", "why", texts.Named(texts.Cause(w.Why), w.Why)), remedy(w.Why)
-		if absent := f.absentGroups(); w.Why == rocketmq.UnknownGroup && len(absent) > 0 {
+		if absent := absentGroups(groups); w.Why == rocketmq.UnknownGroup && len(absent) > 0 {
 			one.reason = absent[0]
 		}
 	}
@@ -189,8 +199,8 @@ func explainGroup(g worker.Group) (reason, step texts.Text) {
 }
 
 // absentGroups names the consumer groups that no broker knows. With such a name the daemon cannot tell who waits.
-func (f *facts) absentGroups() (all []texts.Text) {
-	for _, g := range cmp.Or(f.seen.Waits, &worker.Waits{}).Groups {
+func absentGroups(groups []worker.Group) (all []texts.Text) {
+	for _, g := range groups {
 		if g.Absent {
 			all = append(all, texts.Say("wait.group_absent", "group", g.Name))
 		}
@@ -214,17 +224,18 @@ func waited(buyers int, longest time.Duration, known bool) texts.Text {
 	return texts.Say("wait.buyers", "n", buyers, "time", lasted)
 }
 
-func stuckBuyers(waits []waiting) (all []symptom) {
+func (f *facts) stuckBuyers(waits []waiting) (all []symptom) {
 	for _, w := range slices.DeleteFunc(slices.Clone(waits), func(w waiting) bool { return w.harmless }) {
 		daemonSends := w.Cause == worker.WaitUnsent || w.Cause == worker.WaitLost
 		all = append(all, symptom{
 			Problem: Problem{
 				Title: texts.Say("labelled", "label", waited(w.Buyers, w.Longest, w.Cause != worker.WaitUnknown), "text", w.reason), Step: w.step,
 				Path: salePath(w.Sale), rank: rankBuyers, kind: pgstore.WaitingBuyers + w.Cause, version: w.Sale, risk: taskkind.BuyersWait, count: int64(w.Buyers),
+				reason: w.reason, impact: f.withNewcomers(w),
 			},
 			impacts: BuyersStuck, lasted: w.Longest, buyers: w.buyers,
 			explains: func(c Problem) bool {
-				return c.rank == rankService || daemonSends && stopsWork(c) || slices.Contains(w.kinds, c.kind)
+				return c.rank == rankService || (daemonSends && stopsWork(c)) || slices.Contains(w.kinds, c.kind) || w.awaitsGroupOf(c)
 			},
 		})
 	}
@@ -235,6 +246,7 @@ func stuckBuyers(waits []waiting) (all []symptom) {
 func (f *facts) stockImpact(s sales) (all []symptom) {
 	add := func(condition string, h pgstore.SaleImpact, name string, risk taskkind.Risk, title, step texts.Text) {
 		p := Problem{Title: in(title, h.Sale), Step: step, Path: salePath(h.Sale), rank: rankOf(risk), kind: name, version: h.Sale, risk: risk, count: h.Units}
+		p.impact = impacts{h.Sale.ActivityID: {Lasted: h.Lasted}}
 		explains := func(c Problem) bool {
 			return mayAffectStock(c, h.Sale) || condition == UnitsUnsold && c.kind == kindResellingBlocked
 		}

@@ -130,7 +130,7 @@ func TestAdviceForAConsumerThatMayBeBlockedNamesDoctor(t *testing.T) {
 			for _, known := range []int{0, -1} { // the index of the wait's group
 				wait := f.seen.Waits.Waits[0]
 				wait.Group = known
-				if step := f.explain(wait).step.EN; !strings.Contains(step, "`reconciler doctor`") || !strings.Contains(step, "wait in PostgreSQL") {
+				if step := explainWait(wait, f.measuredGroups()).step.EN; !strings.Contains(step, "`reconciler doctor`") || !strings.Contains(step, "wait in PostgreSQL") {
 					t.Errorf("%s with %+v: the advice is %q", cause, group, step)
 				}
 			}

@@ -31,7 +31,7 @@ func TestHaltedBuyersWaitWithoutASecondNotification(t *testing.T) {
 		if !strings.Contains(h.Summary().EN, "60 buyers have waited up to 8 minutes") || h.Conditions[1].Count != 60 {
 			t.Errorf("%s %+v", h.Summary(), h.Conditions)
 		}
-		if h.Level != Bad || uncounted.Level != Bad || !reflect.DeepEqual(h.Troubles(), uncounted.Troubles()) {
+		if h.Level != Bad || uncounted.Level != Bad || !reflect.DeepEqual(withoutImpact(h.Troubles()), uncounted.Troubles()) {
 			t.Errorf("%s %+v became %s %+v", uncounted.Level, uncounted.Troubles(), h.Level, h.Troubles())
 		}
 	}
@@ -50,4 +50,15 @@ func TestABacklogBehindAHaltNotifiesOnlyIfItStandsStill(t *testing.T) {
 			t.Errorf("%+v: %+v, want %d", group, got, want)
 		}
 	}
+}
+
+// withoutImpact drops the figures that only the timeline uses.
+func withoutImpact(troubles []Trouble) []Trouble {
+	for _, trouble := range troubles {
+		for i := range trouble.Incidents {
+			trouble.Incidents[i].Impact = Impact{}
+		}
+	}
+
+	return troubles
 }

@@ -120,10 +120,10 @@ var cases = []struct {
 		},
 		want: []string{
 			opened,
-			"20:01:00 Redis cannot be read", "20:02:10 Incident ended, after 70 s: Redis cannot be read",
-			"20:10:00 Redis cannot be read", "20:11:00 Incident ended, after coming and going for 60 s: Redis cannot be read",
-			"20:20:00 Redis cannot be read", "20:21:00 Incident last seen, after 60 s; no daemon saw its end: Redis cannot be read",
-			"20:50:00 Redis cannot be read",
+			"20:01:00 Incident began: Redis cannot be read", "20:02:10 Incident ended, after 70 s: Redis cannot be read",
+			"20:10:00 Incident began: Redis cannot be read", "20:11:00 Incident ended, after coming and going for 60 s: Redis cannot be read",
+			"20:20:00 Incident began: Redis cannot be read", "20:21:00 Incident last seen, after 60 s; no daemon saw its end: Redis cannot be read",
+			"20:50:00 Incident began: Redis cannot be read",
 		},
 	},
 	{

@@ -78,17 +78,27 @@ type Sources struct {
 	Mode     mode.State
 }
 
-// ReadServices needs no running daemon. It takes at most [Patience].
-func ReadServices(ctx context.Context, from Sources, activityID string) *Services {
+// ReadServices returns the services of each activity from one reading. It needs no running daemon, and takes at most [Patience].
+func ReadServices(ctx context.Context, from Sources, activityIDs ...string) map[string]*Services {
 	ctx, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
 
-	s := &Services{mode: from.Mode}
-	s.readGateways(ctx, from)
-	s.group = stores.Brokers{Settings: from.Config.RocketMQ, Store: from.Postgres}.ConsumerGroup(ctx, activityID)
+	shared := Services{mode: from.Mode}
+	shared.readGateways(ctx, from)
+	groups := stores.Brokers{Settings: from.Config.RocketMQ, Store: from.Postgres}.ConsumerGroups(ctx, activityIDs)
 
-	return s
+	all := map[string]*Services{}
+	for i, id := range activityIDs {
+		own := shared
+		own.group = groups[i]
+		all[id] = &own
+	}
+
+	return all
 }
+
+// Group is the reading of the activity's consumer group.
+func (s *Services) Group() worker.Group { return s.group }
 
 func (s *Services) readGateways(ctx context.Context, from Sources) {
 	seen, err := from.Postgres.LastObservations(ctx)

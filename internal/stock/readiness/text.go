@@ -1,6 +1,10 @@
 package readiness
 
-import "github.com/seckill/reconciler/internal/texts"
+import (
+	"strings"
+
+	"github.com/seckill/reconciler/internal/texts"
+)
 
 // maxAlike is how many findings of one check a brief list has. A campaign may lack a thousand stock rows.
 const maxAlike = 3
@@ -33,6 +37,38 @@ func (r Report) Lines(all bool) (lines []texts.Text) {
 	}
 
 	return lines
+}
+
+// Warnings describes the findings that were not skipped. The first finding of a check about a SKU also names the other
+// SKUs that have failed it.
+func (r Report) Warnings() (warnings []texts.Text) {
+	type kind struct {
+		check, state string
+		version      int64
+	}
+
+	position := map[kind]int{}
+	others := map[int][]string{}
+
+	for _, f := range r.Findings {
+		key := kind{f.Check, f.State, f.Sale.Version}
+		first, repeated := position[key]
+
+		switch {
+		case f.State == Skipped:
+		case repeated && f.Sale.SKUID != "":
+			others[first] = append(others[first], f.Sale.SKUID)
+		default:
+			position[key] = len(warnings)
+			warnings = append(warnings, f.Text())
+		}
+	}
+
+	for first, skus := range others {
+		warnings[first] = texts.Sentences(warnings[first], texts.Say("ready.likewise", "n", len(skus), "skus", strings.Join(skus, ", ")))
+	}
+
+	return warnings
 }
 
 // Text says what is wrong, and what to do.

@@ -28,6 +28,8 @@ type Creation struct {
 	Warnings []string
 	Omitted  Omitted
 	Unready  []texts.Text // the findings of package readiness
+	// UnreadySummed is Unready with one warning for the SKUs that have the same problem.
+	UnreadySummed []texts.Text
 	// DurabilityWarnings name the Redis servers that did not confirm the new buckets.
 	DurabilityWarnings []string
 }
@@ -75,7 +77,7 @@ func (m *Manager) planCreation(ctx context.Context, r CreateRequest) (creation C
 			return creation, err
 		}
 	}
-	if creation.Unready, err = m.unready(ctx, r.Specs); err != nil {
+	if creation.Unready, creation.UnreadySummed, err = m.unready(ctx, r.Specs); err != nil {
 		return creation, err
 	}
 	creation.Warnings, err = m.Warnings(ctx, r.Specs)

@@ -14,10 +14,11 @@ import (
 )
 
 // unready lists what would keep the new versions from selling, and the rounds that they would keep from starting.
-func (m *Manager) unready(ctx context.Context, specs []Spec) (warnings []texts.Text, _ error) {
+// In summed, the SKUs of an activity that have the same problem share one warning.
+func (m *Manager) unready(ctx context.Context, specs []Spec) (warnings, summed []texts.Text, _ error) {
 	sales, err := m.affectedSales(ctx, specs)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	reading, cancel := context.WithTimeout(ctx, readiness.Patience)
@@ -26,14 +27,17 @@ func (m *Manager) unready(ctx context.Context, specs []Spec) (warnings []texts.T
 
 	var ofSKUs []texts.Text // they come last, because a long list is cut off
 	for i, ofActivity := range readiness.ByActivity(sales) {
-		// As in `status`, only the next activity needs the services yet.
+		// The services are judged once, because most activities share them.
 		var services *readiness.Services
 		startsSoon := slices.ContainsFunc(ofActivity, func(s readiness.Sale) bool { return s.StartsWithin(readiness.Horizon, time.Now()) })
 		if i == 0 && startsSoon {
 			services = m.readServices(ctx, ofActivity[0].ActivityID)
 		}
 
-		for _, found := range readiness.Judge(ofActivity, stock, services).Findings {
+		report := readiness.Judge(ofActivity, stock, services)
+		summed = append(summed, report.Warnings()...)
+
+		for _, found := range report.Findings {
 			switch {
 			case found.State == readiness.Skipped:
 			case found.Check == readiness.Version || found.Sale.SKUID == "":
@@ -44,7 +48,7 @@ func (m *Manager) unready(ctx context.Context, specs []Spec) (warnings []texts.T
 		}
 	}
 
-	return append(warnings, ofSKUs...), nil
+	return append(warnings, ofSKUs...), summed, nil
 }
 
 // affectedSales returns the described sales, and the unstarted ones that a later version supersedes.
@@ -80,5 +84,5 @@ func (m *Manager) readServices(ctx context.Context, activityID string) *readines
 	from := readiness.Sources{Postgres: m.postgres, Redis: m.redis, Config: m.settings()}
 	from.Mode = mode.New(m.postgres, from.Config, false, slog.New(slog.DiscardHandler)).Now(ctx)
 
-	return readiness.ReadServices(ctx, from, activityID)
+	return readiness.ReadServices(ctx, from, activityID)[activityID]
 }

@@ -32,6 +32,10 @@ type Incident struct {
 	SeenAt       time.Time // its end, if it has ended
 	Ended        bool
 	Intermittent bool // it came and went in between
+
+	// These two are only written.
+	Extent        int64     // what Title counts. A title with a smaller extent does not replace the stored one
+	RecordedStart time.Time // the StartedAt of its last record, which this one corrects
 }
 
 // RecordIncident stores an incident, or extends the one that it continues. So does every incident of a problem that
@@ -41,12 +45,16 @@ func (s *Store) RecordIncident(ctx context.Context, i Incident) error {
 		values := pgx.NamedArgs{
 			"problem": storable(i.Problem), "activity": i.ActivityID, "en": storable(i.Title.EN), "zh": storable(i.Title.ZH),
 			"started": i.StartedAt, "seen": i.SeenAt, "ended": i.Ended, "intermittent": i.Intermittent,
-			"lasts": IncidentLasts, "daily": maxDailyIncidents, "kept": maxIncidents,
+			"extent": i.Extent, "recorded": i.RecordedStart, "lasts": IncidentLasts, "daily": maxDailyIncidents, "kept": maxIncidents,
 		}
 
 		extended, err := tx.Exec(ctx, `
 			WITH earlier AS (SELECT started_at FROM seckill.incident WHERE problem = @problem AND activity_id = @activity AND started_at <= @seen)
 			UPDATE seckill.incident SET
+				started_at = CASE WHEN started_at = @recorded THEN @started ELSE started_at END,
+				title_en = CASE WHEN extent > @extent THEN title_en ELSE @en END,
+				title_zh = CASE WHEN extent > @extent THEN title_zh ELSE @zh END,
+				extent = greatest(extent, @extent),
 				seen_at = greatest(seen_at, @seen),
 				ended = CASE WHEN seen_at > @seen THEN ended ELSE @ended END,
 				intermittent = intermittent OR @intermittent OR (ended AND seen_at < @started::timestamptz)
@@ -60,8 +68,8 @@ func (s *Store) RecordIncident(ctx context.Context, i Incident) error {
 
 		_, err = tx.Exec(ctx, `
 			WITH oldest AS (DELETE FROM seckill.incident WHERE ctid IN (SELECT ctid FROM seckill.incident ORDER BY seen_at DESC OFFSET @kept::int - 1))
-			INSERT INTO seckill.incident (problem, activity_id, started_at, seen_at, ended, intermittent, title_en, title_zh)
-			VALUES (@problem, @activity, @started, @seen, @ended, @intermittent, @en, @zh) ON CONFLICT DO NOTHING`, values)
+			INSERT INTO seckill.incident (problem, activity_id, started_at, seen_at, ended, intermittent, title_en, title_zh, extent)
+			VALUES (@problem, @activity, @started, @seen, @ended, @intermittent, @en, @zh, @extent) ON CONFLICT DO NOTHING`, values)
 
 		return err
 	})
@@ -74,13 +82,25 @@ func (r *ActivityRecords) readIncidents(ctx context.Context, tx pgx.Tx, span act
 		return err
 	}
 
-	r.Incidents, err = query(ctx, tx, func(row pgx.CollectableRow) (i Incident, _ error) {
-		err := row.Scan(&i.Problem, &i.ActivityID, &i.Title.EN, &i.Title.ZH, &i.StartedAt, &i.SeenAt, &i.Ended, &i.Intermittent)
-
-		return i, err
-	}, `SELECT problem, activity_id, title_en, title_zh, started_at, seen_at, ended, intermittent FROM seckill.incident
+	r.Incidents, err = query(ctx, tx, scanIncident, `SELECT `+incidentColumns+` FROM seckill.incident
 		WHERE activity_id IN ('', $1) AND seen_at >= $2 AND started_at < $3 ORDER BY problem, activity_id, started_at`,
 		span.activityID, span.since, span.until)
 
 	return err
+}
+
+// IncidentsSince returns the incidents of all activities that were seen since a time, the newest first.
+func (s *Store) IncidentsSince(ctx context.Context, since time.Time) ([]Incident, error) {
+	incidents, err := query(ctx, s.pool, scanIncident, `SELECT `+incidentColumns+` FROM seckill.incident
+		WHERE seen_at >= $1 ORDER BY started_at DESC, problem, activity_id`, since)
+
+	return incidents, failed("read the recent incidents", err)
+}
+
+const incidentColumns = `problem, activity_id, title_en, title_zh, started_at, seen_at, ended, intermittent`
+
+func scanIncident(row pgx.CollectableRow) (i Incident, _ error) {
+	err := row.Scan(&i.Problem, &i.ActivityID, &i.Title.EN, &i.Title.ZH, &i.StartedAt, &i.SeenAt, &i.Ended, &i.Intermittent)
+
+	return i, err
 }

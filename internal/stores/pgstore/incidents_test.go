@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -73,5 +74,44 @@ func TestIncidentsAreContinuedAndBounded(t *testing.T) {
 	record("many", 501, 502, true)
 	if len(read("many")) != 10_000 || len(read("a")) > 0 {
 		t.Errorf("%d new and %d old incidents are kept", len(read("many")), len(read("a")))
+	}
+}
+
+func TestAnIncidentKeepsItsEarliestStartAndItsWorstTitle(t *testing.T) {
+	t.Parallel()
+
+	db := newDatabase(t)
+	began := time.Now().Truncate(time.Second)
+	minute := func(n int) time.Time { return began.Add(time.Duration(n) * time.Minute) }
+
+	for _, step := range []struct {
+		name   string
+		record pgstore.Incident
+		want   string
+	}{
+		{"the first record", pgstore.Incident{StartedAt: minute(1), SeenAt: minute(2), Extent: 20}, "1-2: 20 buyers"},
+		{"its symptom is older", pgstore.Incident{StartedAt: minute(0), RecordedStart: minute(1), SeenAt: minute(3), Extent: 50}, "0-3: 50 buyers"},
+		{"a new leader sees less", pgstore.Incident{StartedAt: minute(-5), SeenAt: minute(4), Extent: 30}, "0-4: 50 buyers"},
+		{"and then more", pgstore.Incident{StartedAt: minute(-5), RecordedStart: minute(-5), SeenAt: minute(5), Extent: 70}, "0-5: 70 buyers"},
+	} {
+		step.record.Title = texts.Verbatim(fmt.Sprint(step.record.Extent, " buyers"))
+		if err := db.store.RecordIncident(t.Context(), step.record); err != nil {
+			t.Fatal(err)
+		}
+
+		stored, err := db.store.IncidentsSince(t.Context(), began)
+		if err != nil || len(stored) != 1 {
+			t.Fatalf("%s: %+v, %v", step.name, stored, err)
+		}
+
+		i := stored[0]
+		got := fmt.Sprintf("%.0f-%.0f: %s", i.StartedAt.Sub(began).Minutes(), i.SeenAt.Sub(began).Minutes(), i.Title)
+		if got != step.want || i.Title.ZH != i.Title.EN {
+			t.Errorf("%s: %s, want %s", step.name, got, step.want)
+		}
+	}
+
+	if stored, err := db.store.IncidentsSince(t.Context(), minute(6)); err != nil || len(stored) > 0 {
+		t.Errorf("after its end: %+v, %v", stored, err)
 	}
 }

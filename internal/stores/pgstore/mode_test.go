@@ -179,7 +179,7 @@ var free = []string{
 	"ReturnedAt", "SaleReports.Save", "SaleReports.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
 
 	// What the daemon has seen, for the status summary.
-	"RecordIncident", "NoteBlockedReselling", "NoteWaits", "ObservedWaits", "Observations", "LastObservations",
+	"IncidentsSince", "RecordIncident", "NoteBlockedReselling", "NoteWaits", "ObservedWaits", "Observations", "LastObservations",
 	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteGateways", "NoteStockImpact", "Pauses", "RowShares", "TakenOffSale",
 
 	// Queues of RocketMQ.

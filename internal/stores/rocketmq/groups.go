@@ -65,10 +65,11 @@ func (e *Evidence) readGroup(ctx context.Context, foreign func(remoting.Record) 
 		Group: workers.Group{Name: e.cfg.ConsumerGroup, Topic: e.cfg.Topic, Opaque: e.knownAsOpaque(ctx)},
 	}
 	r.Awaits = r.awaits
+	r.ReadAt = time.Now()
 	if r.Unread = r.read(ctx, e.servers); r.Unread == "" && !r.known {
 		r.Unread, r.Absent = UnknownGroup, true
 	}
-	if r.Online == 0 && (r.Opaque && !r.proxied || r.unlisted) { // the clients of a proxy are known only to it
+	if r.Online == 0 && (r.Opaque && !r.Proxied || r.unlisted) { // the clients of a proxy are known only to it
 		r.Online = -1
 	}
 	return r
@@ -92,7 +93,6 @@ type groupReading struct {
 	mu       sync.Mutex
 	known    bool // a broker knows the group, or does not say
 	unlisted bool // a broker does not list its consumers
-	proxied  bool // a proxy answers, which lists its own clients
 	unpassed map[queueKey]remoting.QueueRange
 }
 
@@ -154,8 +154,8 @@ func (r *groupReading) readBroker(ctx context.Context, peer *remoting.Peer, brok
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.proxied = r.proxied || proxied
-	r.Online, r.unlisted, r.Opaque = max(r.Online, len(online.Connections)), r.unlisted || onlineErr != nil, r.Opaque || r.proxied || pop != ""
+	r.Proxied = r.Proxied || proxied
+	r.Online, r.unlisted, r.Opaque = max(r.Online, len(online.Connections)), r.unlisted || onlineErr != nil, r.Opaque || r.Proxied || pop != ""
 	if r.known = r.known || r.Passed > 0 || r.Online > 0 || proxied; !r.known { // 4.9 has the offset 0 for any group
 		groups, err := peer.Groups(ctx)
 		r.known = err != nil || groups[r.Name]

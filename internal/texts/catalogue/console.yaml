@@ -1164,6 +1164,15 @@ pages:
 pause:
   en: Pause
   zh: 暂停
+recent_incidents:
+  en: Incidents of the last 24 hours
+  zh: 最近 24 小时的故障
+all_incidents:
+  en: Show all incidents
+  zh: 显示全部故障
+later_sale:
+  en: 'Later sale: activity {activity}'
+  zh: 之后的秒杀：活动 {activity}
 next_sale:
   en: 'Next sale: activity {activity}'
   zh: 下一场秒杀：活动 {activity}

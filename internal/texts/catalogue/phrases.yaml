@@ -203,6 +203,25 @@ wait.delivered:
   en: '{n} messages were delivered and have no order; RocketMQ does not tell whether the consumer has finished with them.'
   one: 1 message was delivered and has no order; RocketMQ does not tell whether the consumer has finished with it.
   zh: '{n} 条消息已投递但没有订单；无法从 RocketMQ 得知消费者是否已处理完。'
+consumer.measured:
+  en: 'Consumer group `{group}`: {members}, backlog {lag} (measured {time} ago).'
+  zh: 消费组 `{group}`：{members}，积压 {lag} 条（{time}前测得）。
+consumer.members:
+  en: '{n} members'
+  one: 1 member
+  zh: 在线消费者 {n} 个
+consumer.members_unknown:
+  en: members unknown
+  zh: 在线消费者数量未知
+consumer.unread:
+  en: 'Consumer group `{group}` could not be checked: {why}.'
+  zh: 无法检查消费组 `{group}`：{why}。
+consumer.unmeasured:
+  en: Consumer group `{group}` is unchecked, because no daemon has measured it lately.
+  zh: 消费组 `{group}` 未检查：最近没有守护进程测量过它。
+consumer.deserted:
+  en: '{what}, so buyers of activity {activity} would get no order'
+  zh: '{what}，活动 {activity} 的用户将无法成单'
 wait.offline:
   en: No consumer of group `{group}` is online
   zh: 消费组 `{group}` 没有在线的消费者
@@ -1258,6 +1277,10 @@ status.unknown_status:
 status.uncounted:
   en: Sales are estimated from Redis, and may include cancelled orders.
   zh: 销量按 Redis 估算，可能包含已取消的订单。
+ready.likewise:
+  en: '{n} more SKUs have the same problem: {skus}.'
+  one: SKU {skus} has the same problem.
+  zh: 另有 {n} 个 SKU 存在同样的问题：{skus}。
 ready.yes:
   en: ready
   zh: 已就绪
@@ -2278,6 +2301,15 @@ timeline.halted:
 timeline.halt_ended:
   en: Halt ended, after {after}
   zh: 熔断解除，历时 {after}
+timeline.incident_began:
+  en: 'Incident began: {title}'
+  zh: 故障开始：{title}
+timeline.incident_lasted:
+  en: 'For {after}: {title}'
+  zh: 历时 {after}：{title}
+timeline.incident_continues:
+  en: 'Ongoing: {title}'
+  zh: 仍在持续：{title}
 timeline.incident_ended:
   en: 'Incident ended, after {after}: {title}'
   zh: 故障已结束，历时 {after}：{title}
