@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -121,7 +122,25 @@ func showCreated(ctx context.Context, svc *services.Services, out *result, specs
 	if summary := list.Summary(); !summary.IsZero() { // standard output stays a plain table
 		out.a.sayf("%s", summary.In(out.a.language()))
 	}
+	out.a.sayStarts(specs)
+
 	return err
+}
+
+// sayStarts tells when each activity's first new sale starts, unless it has. The table shows only the end.
+func (a *app) sayStarts(specs []sales.Spec) {
+	specs = slices.SortedStableFunc(slices.Values(specs), func(x, y sales.Spec) int { return x.StartsAt.Compare(y.StartsAt) })
+	told := map[string]bool{}
+
+	for _, s := range specs {
+		wait := time.Until(s.StartsAt)
+		if wait <= 0 || told[s.ActivityID] {
+			continue
+		}
+
+		told[s.ActivityID] = true
+		a.sayf("%s", texts.Say("ready.starts", "activity", s.ActivityID, "at", a.stamp(s.StartsAt), "time", roughly(wait)).In(a.language()))
+	}
 }
 
 func filtersOf(specs []sales.Spec) []pgstore.ScopeFilter {
@@ -145,20 +164,12 @@ func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Cr
 		return err
 	}
 
-	a.warn(creation.Warnings...)
-	for _, warning := range slices.Concat(sales.DottedIDs(specs), creation.Omitted.Warnings()) {
+	a.warn(sumUpAlike(creation.Warnings)...)
+	for _, warning := range slices.Concat(sales.DottedIDs(specs), creation.Omitted.Warnings(), creation.UnreadySummed) {
 		a.warn(warning.In(a.language()))
 	}
 
-	unready, more := firstRows(creation.Unready, c.dryRun || !isTerminal(a.stderr))
-	for _, warning := range unready {
-		a.warn(warning.In(a.language()))
-	}
-	if more > 0 {
-		a.warn(texts.Say("table.more", "n", more, "flag", "--dry-run").In(a.language()))
-	}
-
-	slips := creation.Slips
+	slips := sumUpAlike(creation.Slips)
 	if !list.Doubt.IsZero() {
 		slips = append(slips, texts.Sentences(list.Summary(), list.Doubt).In(a.language())+" (--units-column)")
 	}
@@ -167,6 +178,35 @@ func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Cr
 		slips: slips, cutsShort: slices.ContainsFunc(creation.Offers, sales.Offer.IsCutShort),
 		show: func(out *result) error { return printPreview(out, creation.Preview, list, false) },
 	})
+}
+
+// skuInWarning finds the SKU that a warning names, in words or in a version's id.
+var skuInWarning = regexp.MustCompile(`(?:SKU |:s:)([^ :]+)`)
+
+// sumUpAlike makes one warning of those that differ only in their SKU.
+func sumUpAlike(warnings []string) (summed []string) {
+	position := map[string]int{}
+	others := map[int][]string{}
+
+	for _, warning := range warnings {
+		pattern := skuInWarning.ReplaceAllString(warning, "")
+		first, repeated := position[pattern]
+		sku := skuInWarning.FindStringSubmatch(warning)
+
+		if repeated && sku != nil {
+			others[first] = append(others[first], sku[1])
+			continue
+		}
+
+		position[pattern] = len(summed)
+		summed = append(summed, warning)
+	}
+
+	for first, skus := range others {
+		summed[first] += ". " + texts.Say("ready.likewise", "n", len(skus), "skus", strings.Join(skus, ", ")).EN
+	}
+
+	return summed
 }
 
 // refuseMistakes fails on what certainly does harm. With force they are warnings.

@@ -1281,6 +1281,9 @@ ready.likewise:
   en: '{n} more SKUs have the same problem: {skus}.'
   one: SKU {skus} has the same problem.
   zh: 另有 {n} 个 SKU 存在同样的问题：{skus}。
+ready.starts:
+  en: Activity {activity} starts at {at}, in {time}.
+  zh: 活动 {activity} 将于 {at}（{time}后）开始。
 ready.yes:
   en: ready
   zh: 已就绪
