@@ -47,7 +47,10 @@ func TestSlowTheRelayTurnsAwayOnlyAUserWithoutAPurchase(t *testing.T) {
 	shop.CreateSale(plainshop.SKU, 1, 1)
 	gateway := "http://" + shop.StartGateway("RECONCILER_SCANNER_SEND_GRACE="+stacktest.Patience.String()).Addr
 
-	const eligible, ineligible = true, false
+	const (
+		eligible   = true
+		ineligible = false
+	)
 
 	// expect repeats the call as an app does, until it stops or gets the wanted reply.
 	expect := func(user, request string, mayBuy bool, want relayed) {
