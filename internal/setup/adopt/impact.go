@@ -12,12 +12,6 @@ import (
 // listed in [ImpactFile]. What this shop's schema or data make likely is a question, which blocks `adopt apply`.
 // What they only make possible is a warning, so that unattended installations keep working.
 
-// What the trigger adds, in microseconds. A plan only reads, so these are the benchmark's figures.
-const (
-	orderCost   = 250 // to the whole transaction
-	paymentCost = 20
-)
-
 // acknowledgeRefusals is for a RocketMQ MessageListenerOrderly.
 const acknowledgeRefusals = `    try { createOrder(message); } catch (SQLException e) {
         String state = e.getSQLState();
@@ -68,7 +62,7 @@ func consequencesForOrders(m *ordertable.Mapping) []consequence {
 	all := []consequence{
 		{summary: texts.Say("adopt.risk_id", "column", id), details: texts.Say("adopt.impact_id", "column", id)},
 		{summary: texts.Say("adopt.risk_transactions"), details: texts.Say("adopt.impact_transactions")},
-		{details: texts.Say("adopt.impact_cost", "order", orderCost, "payment", paymentCost)},
+		{details: texts.Say("adopt.impact_cost")},
 	}
 
 	if len(addedColumns(m)) > 0 {

@@ -18,7 +18,7 @@ func TestOrdersMayBeNumberedAfterTheInsert(t *testing.T) {
 	s.exec(`ALTER TABLE t_order ALTER order_no DROP NOT NULL`)
 	s.sell(6)
 	s.wantSaid(s.plan(0, "--cancelled", "none"), "adoption/impact.md", "Acknowledge them", "cannot be changed or cleared", "An ORM")
-	s.wantSaid(s.planned("impact.md"), "orderly consumer", `"SK001".equals`, "SK003", "An ORM", "--suspend", "µs")
+	s.wantSaid(s.planned("impact.md"), "orderly consumer", `"SK001".equals`, "SK003", "An ORM", "--suspend", "docs/reference/performance.md")
 	s.wantQuestions("by its primary key (id)")
 	s.install()
 

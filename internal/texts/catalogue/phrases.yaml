@@ -3282,8 +3282,8 @@ adopt.impact_json:
   en: '- The JSON in {columns} is parsed on every write, so any order with `\u0000` or an unpaired surrogate there can fail. Remove those before the insert.'
   zh: '- 每次写入都会解析 {columns} 中的 JSON，其中含 `\u0000` 或不成对代理字符的任何订单都可能失败。请在插入前去除。'
 adopt.impact_cost:
-  en: '- The trigger adds about {order} µs to the whole transaction of a flash-sale order, and {payment} µs to a payment (docs/reference/performance.md).'
-  zh: '- 触发器使每笔秒杀订单的整个事务增加约 {order} µs，每次支付增加约 {payment} µs（见 docs/reference/performance.md）。'
+  en: '- The trigger makes each flash-sale order''s transaction slower. docs/reference/performance.md says by how much.'
+  zh: '- 触发器会增加每笔秒杀订单的事务耗时，具体数值见 docs/reference/performance.md。'
 adopt.applied:
   en: >-
     Installed. Copy {file} to /etc/reconciler/config.yaml, and run `systemctl enable --now reconciler`.
