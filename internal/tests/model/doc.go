@@ -6,6 +6,7 @@
 //
 //	reservations_test.go  reserve, fence, release and restore, under failovers and lost keys
 //	silence_test.go       halts, resends and approvals for buyers whom the consumer has not answered
+//	early_resend_test.go  the one resend before the expiry, of a lost or a consumed message
 //	returns_test.go       the units of cancelled orders, also of those that are paid after all
 //	late_payments_test.go orders that are paid after a close or a roll
 //	recipients_test.go    the units that such orders get from another bucket
@@ -18,6 +19,7 @@
 //	completion_test.go    when a rebuilt bucket stops answering SYSTEM_BUSY
 //	answers_test.go       what a buyer hears who retries and polls, across a roll and a rebuild
 //	not_found_test.go     when NOT_FOUND is final, for a poll that overtakes its purchase or reads a replica
+//	lost_click_test.go    what a queued buyer hears whose reservation Redis has lost
 //	sold_out_test.go      when a read may answer SOLD_OUT in place of the script
 //	transfers_test.go     units that move between two Redis nodes
 //	adjustments_test.go   stock that is added or withdrawn, beside a roll and an older daemon's recount

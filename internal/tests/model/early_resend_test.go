@@ -1,0 +1,182 @@
+//go:build !race
+
+package model
+
+import "testing"
+
+// One buyer's message is lost, or a consumer passes it without an answer. The model of reservations shows that a
+// second copy is safe. This one is about the buyer's order, and about what the operator learns of the consumer.
+func TestEarlyResend(t *testing.T) {
+	t.Parallel()
+
+	type m = resendRules
+
+	check[sentPurchase](t, map[string]configuration[m]{
+		"the rules in force":                 {model: m{}},
+		"an absence waits for settle":        {breaks: "after the rush", model: m{waitsForSettle: true}},
+		"a lagging index proves an absence":  {breaks: "needless copy", model: m{trustsIndex: true}},
+		"a consumed message is not resent":   {breaks: "one fault", model: m{onlyAbsent: true}},
+		"a consumed one is resent at once":   {breaks: "needless copy", model: m{repeatsAtOnce: true}},
+		"only memory knows of the resend":    {breaks: "second early resend", model: m{unrecorded: true}},
+		"the copy restarts the minute":       {breaks: "is hidden", model: m{restartsMinute: true}},
+		"a queued copy is not silent":        {breaks: "is hidden", model: m{queuedIsHealthy: true}},
+		"the alert adds resends to releases": {breaks: "counted twice", model: m{addsCounts: true}},
+	})
+}
+
+type resendRules struct {
+	waitsForSettle, trustsIndex, onlyAbsent, repeatsAtOnce  bool // planted faults
+	unrecorded, restartsMinute, queuedIsHealthy, addsCounts bool
+}
+
+// sendAge is the time since the gateway's send.
+type sendAge uint8
+
+const (
+	justSent sendAge = iota
+	afterTwoSeconds
+	afterSettle
+	afterFirstLook
+	afterAMinute
+	afterExpiry
+)
+
+// copyState is what has become of the message's newest copy.
+type copyState uint8
+
+const (
+	copyUnindexed copyState = iota // the broker has it, and no search would find it yet
+	copyQueued
+	copyLost
+	copyInWork // the consumer has acknowledged it, and commits its order within the first look
+	copyPassed // it was skipped or dropped
+)
+
+type sentPurchase struct {
+	age    sendAge
+	newest copyState
+	claim  claim
+
+	losses, passes int8 // the faults so far
+	resends        int8
+	recorded       bool // the early resend is on record
+	repeated       bool // it was that of a consumed message
+	needless, late bool
+}
+
+func (resendRules) start() sentPurchase { return sentPurchase{} }
+
+// recoverEarly is one run of early recovery.
+func (m resendRules) recoverEarly(p *sentPurchase) {
+	absent := p.newest == copyLost || (p.newest == copyUnindexed && m.trustsIndex)
+	absentDue := p.age >= afterSettle || (p.age >= afterTwoSeconds && !m.waitsForSettle)
+	consumed := (p.newest == copyInWork || p.newest == copyPassed) && !m.onlyAbsent
+	consumedDue := p.age >= afterFirstLook || m.repeatsAtOnce
+
+	due := (absent && absentDue) || (consumed && consumedDue)
+	if !due || p.claim != unclaimed || p.recorded || p.age == afterExpiry {
+		return
+	}
+
+	p.needless = p.newest == copyUnindexed || p.newest == copyInWork
+	p.resends++
+	p.recorded = true
+	p.repeated = consumed
+	p.newest = copyQueued
+}
+
+// tick lets time pass, after the daemon has had its turn.
+func (m resendRules) tick(p *sentPurchase) {
+	m.recoverEarly(p)
+	p.late = p.late || (p.age == afterTwoSeconds && p.newest == copyLost && p.resends == 0)
+
+	if p.newest == copyInWork && p.age >= afterSettle {
+		p.claim = claimOrder
+	}
+
+	p.age++
+}
+
+func (m resendRules) next(s *steps[sentPurchase]) {
+	from := s.from
+	if from.claim != unclaimed {
+		return
+	}
+
+	s.try("early recovery", "", m.recoverEarly)
+	s.try("the daemon restarts", "", func(p *sentPurchase) { p.recorded = p.recorded && !m.unrecorded })
+
+	if from.age < afterExpiry {
+		s.try("time passes", "", m.tick)
+	} else if from.newest == copyPassed {
+		s.try("row 14", "", func(p *sentPurchase) { p.claim = claimFenced })
+	}
+
+	if from.newest == copyUnindexed {
+		s.try("the broker indexes it", "", func(p *sentPurchase) { p.newest = copyQueued })
+	}
+
+	if from.newest != copyQueued {
+		return
+	}
+
+	s.try("order", "", func(p *sentPurchase) { p.claim = claimOrder })
+
+	if from.age < afterFirstLook {
+		s.try("acknowledge first", "", func(p *sentPurchase) { p.newest = copyInWork })
+	}
+
+	// A first fault that comes too close to the expiry is a known limitation.
+	if from.age < afterExpiry || from.resends > 0 {
+		s.try("skip or drop", "", func(p *sentPurchase) {
+			p.newest = copyPassed
+			p.passes++
+		})
+	}
+
+	if from.passes == 0 {
+		s.try("the broker loses it", "", func(p *sentPurchase) {
+			p.newest = copyLost
+			p.losses++
+		})
+	}
+}
+
+// silent reports whether the daemon counts the reservation towards a halt.
+func (m resendRules) silent(p sentPurchase) bool {
+	consumed := p.newest == copyPassed || (p.repeated && !m.queuedIsHealthy)
+	overdue := p.age == afterExpiry || (p.age == afterAMinute && (!p.repeated || !m.restartsMinute))
+
+	return consumed && overdue
+}
+
+func (m resendRules) violation(p sentPurchase) string {
+	switch {
+	case p.resends > 1:
+		return "a second early resend"
+	case p.needless:
+		return "a needless copy"
+	case p.late:
+		return "a lost message is resent only after the rush"
+	case p.claim == claimFenced && p.losses+p.passes == 1:
+		return "one fault costs the buyer the order"
+	case p.claim == unclaimed && p.passes > 0 && p.age >= afterAMinute && !m.silent(p):
+		return "a faulty consumer is hidden"
+	case p.claim == claimFenced && p.losses == 0 && m.alertCount(p) > 1:
+		return "a dropped message is counted twice"
+	default:
+		return ""
+	}
+}
+
+// alertCount is what the reservation adds to the alert about lost messages.
+func (m resendRules) alertCount(p sentPurchase) int8 {
+	repeats := oneIf(p.repeated)
+	releases := oneIf(p.claim == claimFenced)
+
+	if m.addsCounts {
+		return repeats + releases
+	}
+
+	return max(repeats, releases)
+}
