@@ -3,7 +3,7 @@
 -- saw. updated_at_ms stays, because it would count as a send attempt.
 --
 -- KEYS  1 reservation
--- ARGV  1 reservation_id  2 order_id seen  3 order_id
+-- ARGV  1 reservation_id  2 order_id seen ('': none)  3 order_id
 -- reply {code, status}
 --   0 RENUMBERED  1 ALREADY_RENUMBERED  2 NOT_FOUND
 --   3 ORDER_CHANGED: the hash has neither of the two  4 ID_CONFLICT
@@ -14,10 +14,9 @@ local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 -- END helpers
 
 if #KEYS ~= 1 or #ARGV ~= 3 then return wrong('ARGV') end
-for i = 1, 3 do
-  if ARGV[i] == '' then return wrong('ARGV[' .. i .. ']') end
-end
 local rid, seen, order = ARGV[1], ARGV[2], ARGV[3]
+if rid == '' then return wrong('ARGV[1]') end
+if order == '' then return wrong('ARGV[3]') end
 local t = redis.call('TYPE', KEYS[1]).ok
 if t == 'none' then return {2, ''} end
 if t ~= 'hash' then return wrong(KEYS[1]) end
@@ -26,6 +25,6 @@ local r = redis.call('HMGET', KEYS[1], 'reservation_id', 'status', 'order_id')
 local status = r[2] or ''
 if r[1] ~= rid then return {4, status} end
 if r[3] == order then return {1, status} end
-if r[3] ~= seen then return {3, status} end
+if (r[3] or '') ~= seen then return {3, status} end
 redis.call('HSET', KEYS[1], 'order_id', order)
 return {0, status}

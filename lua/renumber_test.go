@@ -18,6 +18,7 @@ func TestRenumber(t *testing.T) {
 		return lua.RenumberReply{Code: code, Status: status}
 	}
 	renumbered := func(w *world, d dump) { d.set(w, resvKey, "order_id", "o2") }
+	fill := call((*lua.Batch).Renumber, func(*world) lua.RenumberArgs { return lua.RenumberArgs{ReservationID: rid, OrderID: "o2"} })
 	runCases(t, []scriptCase{
 		{"decided", then(in(created), resv("order_id", "o1")), run, answer(0, created), renumbered},
 		{"undecided", then(in(enqueued), resv("order_id", "o1")), run, answer(0, enqueued), renumbered},
@@ -25,6 +26,9 @@ func TestRenumber(t *testing.T) {
 		{"missing", nothing, run, answer(2, ""), nil},
 		{"a later number", then(in(created), resv("order_id", "o3")), run, answer(3, created), nil},
 		{"no number", in(enqueued), run, answer(3, enqueued), nil},
+		{"an empty number is filled", then(in(created), resv("order_id", "")), fill, answer(0, created), renumbered},
+		{"an absent number is filled", in(enqueued), fill, answer(0, enqueued), renumbered},
+		{"numbered meanwhile", then(in(created), resv("order_id", "o1")), fill, answer(3, created), nil},
 		{"another reservation", then(in(created), resv("order_id", "o1", "reservation_id", "r9")), run, answer(4, created), nil},
 	})
 }

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -331,7 +332,7 @@ func (v view) postgres() map[string]any {
 func judgeNumber(v view) []contradiction {
 	var noted []string
 	if len(v.state.Renumber(v.evidence)) > 0 {
-		noted = append(noted, "Redis has "+v.state.Reservation.OrderID)
+		noted = append(noted, "Redis has "+cmp.Or(v.state.Reservation.OrderID, "none"))
 	}
 	if v.claimHasOldNumber() {
 		noted = append(noted, "the claim has "+v.record.Claim.OrderID)

@@ -51,3 +51,34 @@ func TestTheOrdersNumberCounts(t *testing.T) {
 		}
 	}
 }
+
+// The daemon may mark an order before the shop has numbered it.
+func TestAnEmptyNumberIsFilledFromTheOrder(t *testing.T) {
+	s := one(t, 1)
+	all := s.reserve(5)
+	s.order(all...)
+	s.finish(all...)
+
+	for _, b := range all {
+		s.do("hset", b.scope.ReservationKey(b.id), "order_id", "")
+	}
+
+	s.unguarded(`UPDATE shop.orders SET order_id = 'ORD-' || reservation_id`) // the claims keep the first numbers
+	s.unguarded(`DELETE FROM shop.orders WHERE reservation_id = $1`, all[0].id)
+
+	o := s.deep()
+	o.Repair = approved()
+	s.run(o)
+
+	for i, b := range all {
+		want := "ORD-" + b.id
+		if i == 0 {
+			want = ""
+		}
+
+		hash := s.stocks.MemberStates(t.Context(), []reconcile.MemberQuery{{Ref: reconcile.Ref{Scope: b.scope, ID: b.id}}})[0].Reservation
+		if hash.OrderID != want {
+			t.Errorf("reservation %d has the number %q, want %q", i, hash.OrderID, want)
+		}
+	}
+}

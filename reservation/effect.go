@@ -25,6 +25,7 @@ type SendRecord string
 // The modes of record_send.lua.
 const (
 	RecordSend   SendRecord = "send"   // before a send
+	RecordRepeat SendRecord = "repeat" // before the early resend of a consumed message
 	RecordResend SendRecord = "resend" // one resend of a lost message more
 	RecordStored SendRecord = "stored" // the position that the broker acknowledged
 )
@@ -96,9 +97,12 @@ func (m Member) Defer(index Index, atMS int64) Effect {
 }
 
 // Renumber updates the order number in the hash if the order has a new one. Until then, scripts
-// that take an order_id refuse the new number.
+// that take an order_id refuse the new number. It also fills in that of an order which was marked before it had one.
 func (m Member) Renumber(orders OrderEvidence) []Effect {
-	if !orders.Supersedes(m.Reservation.OrderID) {
+	unnumbered := m.Reservation.Status == StatusOrderCreated && m.Reservation.OrderID == ""
+	numbered := orders.State == OrderExists && orders.OrderID != ""
+
+	if fills := unnumbered && numbered; !fills && !orders.Supersedes(m.Reservation.OrderID) {
 		return nil
 	}
 	return []Effect{{Op: OpRenumber, Scope: m.Scope, ID: m.ID, Expected: m.Reservation.OrderID, OrderID: orders.OrderID}}
