@@ -27,6 +27,10 @@ type Query struct {
 	// as inactive, although the user cannot buy again until its unit is resold. It shares the queries of
 	// [Options].CheckQueued, and Redis's answer stands if they fail.
 	CheckOrder bool
+	// WasQueued says that the request or reservation has been [StateQueued], and that Redis has lost it since. Its message
+	// may still become an order, so a lookup by either id asks [Options].Orders even if Redis has stored a refusal.
+	// It shares the same queries, and the error is a [*BusyError] if they fail.
+	WasQueued bool
 }
 
 // Source says where a lookup found its answer.
@@ -59,7 +63,7 @@ type Found struct {
 	State         State
 	Scope         reservation.Scope
 	ReservationID string // "" for a request that was refused
-	OrderID       string // when there is an order
+	OrderID       string // when there is an order; empty while it has no number, or if PostgreSQL has lost it
 	// Reservation is Redis's; empty when only PostgreSQL knows it.
 	Reservation reservation.Reservation
 	// RequestID is empty if neither the query nor the store names it.
@@ -74,7 +78,8 @@ type Found struct {
 // It searches every version that the source knows, and an order outranks a refusal or release in another one.
 // It asks Redis, and then PostgreSQL if [Options].Orders is set. Each store gets [Options].Timeout, and Redis at most
 // half of the time left in ctx. For a queued reservation it asks PostgreSQL only with [Options].CheckQueued.
-// A lookup by user shares that option's queries, even if it is off, to ask about replaced or missing versions.
+// Other lookups share that option's queries, even if it is off: to take an order's number from the order, and by user to
+// ask about replaced or missing versions. Without a timely answer, Redis's number stands.
 //
 // While the truth is unknown the error is a [*BusyError], never [ErrNotFound]: if a store does not answer, if the Redis
 // node is a replica, if keys are missing while the request could still become an order, if the version on sale is
@@ -158,12 +163,24 @@ func (g *Gateway) searchStores(ctx context.Context, q Query, versions skuVersion
 	if !s.holdsUnit() && g.mayLagBehind() {
 		g.checkVersions(inRedis, &s.check)
 	}
-	if g.o.Orders != nil && s.needsOrders() {
-		if err := g.searchPostgres(ctx, s); err != nil {
-			return nil, s.places[0].busy(q, err)
-		}
+	if err := g.completeFromPostgres(ctx, s); err != nil {
+		return nil, s.places[0].busy(q, err)
 	}
 	return s, nil
+}
+
+// completeFromPostgres asks PostgreSQL where it may know better than Redis.
+func (g *Gateway) completeFromPostgres(ctx context.Context, s *search) error {
+	switch {
+	case g.o.Orders == nil:
+		return nil
+	case s.query.WasQueued && !s.query.byUser() && !s.holdsUnit():
+		return g.seekOrder(ctx, s)
+	case s.needsOrders():
+		return g.searchPostgres(ctx, s)
+	default:
+		return nil
+	}
 }
 
 // outcome is the answer of a search that has read all it needs.

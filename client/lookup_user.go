@@ -156,27 +156,36 @@ func (g *Gateway) checkHoldings(ctx context.Context, s *search, holdings []*hold
 	}
 
 	for _, h := range checked {
-		h.correct(s.query, read.records)
+		h.correct(s.query, read)
 	}
 
 	return append(holdings, g.lostOrders(ctx, s, read)...)
 }
 
-// holdingsToCheck leaves out a buyer's only reservation if it is decided and in the current version, as most are.
+// holdingsToCheck leaves out a buyer's only reservation if it is in the current version, and decided without an order
+// whose number Redis may have wrong.
 func (g *Gateway) holdingsToCheck(s *search, holdings []*holding) []*holding {
 	return slices.DeleteFunc(slices.Clone(holdings), func(h *holding) bool {
 		if h.rank() == rankQueued {
 			return !g.o.CheckQueued
 		}
 
-		return len(holdings) == 1 && !h.replaced && !s.lacksVersion()
+		return len(holdings) == 1 && !h.replaced && !s.lacksVersion() && !h.orderedInRedis()
 	})
 }
 
+func (h *holding) orderedInRedis() bool {
+	return h.rank() == rankOrdered && h.found.Source == FromRedis
+}
+
 // correct applies PostgreSQL's record, unless that leaves the outcome unknown, as for a deleted or archived order.
-func (h *holding) correct(q Query, records map[string]reservation.Record) {
+func (h *holding) correct(q Query, read *pollRead) {
+	if h.orderedInRedis() {
+		h.found.OrderID = read.orderNumber(h.id, h.found.OrderID)
+	}
+
 	s := searchAt(h.place, q, h.id)
-	s.apply(records)
+	s.apply(read.records)
 
 	recorded := s.best()
 	if recorded.err != nil {

@@ -173,7 +173,7 @@ func TestPageViewsCostPostgresLittle(t *testing.T) {
 	orders := &heldQueries{Querier: s.owner}
 	g := s.selling(1, client.Options{Orders: orders, CheckQueued: true})
 
-	s.awaitHolding(g, "ann", "ORDER_CREATED 1", s.hold(1, "ann", "order"))
+	s.hold(1, "ann", "order")
 	s.wantReply(g, s.byUser("bob"), repliedNotFound)
 
 	if n := orders.started.Load(); n != 0 {
@@ -189,11 +189,12 @@ func TestPageViewsCostPostgresLittle(t *testing.T) {
 	var crowd sync.WaitGroup
 	for i := range 200 {
 		crowd.Go(func() { s.wantReply(g, s.byUser(user(i)), repliedNotFound) })
+		crowd.Go(func() { s.wantReply(g, s.byUser("ann"), repliedOrder) })
 	}
 	crowd.Wait()
 
 	queries := orders.started.Load()
 	if allowed := 2 + int64(20*time.Since(began).Seconds()); queries > allowed {
-		t.Errorf("%d queries about a lost version, want at most %d", queries, allowed)
+		t.Errorf("%d queries about a lost version and an order, want at most %d", queries, allowed)
 	}
 }

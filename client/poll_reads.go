@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/seckill/reconciler/internal/rules/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -17,7 +18,7 @@ const (
 	maxWaitingPolls = 2 * pollIDsPerQuery
 )
 
-// pollReads asks PostgreSQL for lookups that already have an answer from Redis, which stands if anything goes wrong.
+// pollReads asks PostgreSQL for lookups that already have an answer from Redis, which may be outdated.
 // All of them share one batch at a time. Nothing is cached, so a read that begins after a commit sees it.
 type pollReads struct {
 	batches *sharedReads[*pollRead]
@@ -35,6 +36,22 @@ type pollRead struct {
 
 	ordered []string                      // the reservations of the buyer's orders
 	records map[string]reservation.Record // of the whole batch; nil after a failure
+	gone    map[string]bool               // of the whole batch: a primary has neither claim nor order
+}
+
+// orderNumber corrects the number that Redis has noted for a reservation's order. The shop may number an order after
+// the daemon has marked it, and a failover may lose the order and give its number to another buyer.
+func (r *pollRead) orderNumber(id, noted string) string {
+	record := r.records[id]
+
+	switch {
+	case r.gone[id]:
+		return ""
+	case len(record.Orders) == 0, slices.ContainsFunc(record.Orders, func(o reservation.Order) bool { return o.OrderID == noted }):
+		return noted
+	default:
+		return purchase.Of(record).OrderID
+	}
 }
 
 // newPollReads takes a function that answers a batch, and returns the number of its queries.
@@ -101,10 +118,19 @@ func answerPolls(ctx context.Context, db Querier, reads []*pollRead) (queries in
 	}
 
 	slices.Sort(ids)
+	ids = slices.Compact(ids)
 
-	records, err := claims.Read(ctx, db, slices.Compact(ids))
+	records, primary, err := claims.ReadWithRole(ctx, db, ids)
 	if err != nil {
 		return queries, err
+	}
+
+	gone := map[string]bool{}
+
+	for _, id := range ids {
+		if _, recorded := records[id]; primary && !recorded {
+			gone[id] = true
+		}
 	}
 
 	// The daemon acts on a fence only after it has verified the server. Redis shows when it has.
@@ -114,6 +140,7 @@ func answerPolls(ctx context.Context, db Querier, reads []*pollRead) (queries in
 
 	for _, r := range reads {
 		r.records = records
+		r.gone = gone
 	}
 
 	return queries, nil

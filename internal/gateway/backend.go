@@ -166,7 +166,22 @@ func (b *backend) finishPurchase(ctx context.Context, result *client.Result, err
 	if err == nil && result.Unsent() {
 		b.sends.add(result.Reservation, result.ReservedAt(), trace.SpanContextFromContext(ctx).TraceID())
 	}
-	return client.ReplyToReserve(*result, err)
+
+	reply := client.ReplyToReserve(*result, err)
+	if reply.Code == string(client.StateOrderCreated) && b.options.Orders != nil {
+		b.correctOrderNumber(ctx, &result.Request, &reply)
+	}
+
+	return reply
+}
+
+// correctOrderNumber gives a repeated purchase the number that a lookup would name, since Redis's may be outdated.
+func (b *backend) correctOrderNumber(ctx context.Context, r *client.Request, reply *client.Reply) {
+	query := client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID}
+
+	if found, err := b.lookup(ctx, query); err == nil && found.Code == reply.Code {
+		reply.OrderID = found.OrderID
+	}
 }
 
 func (b *backend) lookup(ctx context.Context, query client.Query) (_ client.Reply, err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/tidwall/gjson"
 
@@ -40,7 +41,7 @@ func parseClick(body []byte) (c click, err error) {
 }
 
 func (c *click) query() client.Query {
-	q := client.Query{ActivityID: c.ActivityID, SKUID: c.SKUID, UserID: c.UserID}
+	q := client.Query{ActivityID: c.ActivityID, SKUID: c.SKUID, UserID: c.UserID, WasQueued: c.seeks()}
 	if c.earlier == "" {
 		q.RequestID = c.RequestID
 		return q
@@ -81,7 +82,7 @@ func (s *Service) buy(w http.ResponseWriter, r *http.Request) (countAs route, an
 	answer.RequestID = c.RequestID
 
 	if answer.status == http.StatusOK {
-		c.advance(&answer)
+		c.advance(&answer, time.Now())
 	}
 
 	return countAs, answer
@@ -100,8 +101,7 @@ func (b *backend) buy(ctx context.Context, c *click) (reply client.Reply, err er
 		return reply, err
 	}
 
-	c.step = stepPoll
-	c.earlier = reply.ReservationID
+	c.progress = progress{step: stepPoll, setbacks: c.setbacks, earlier: reply.ReservationID}
 
 	return b.lookup(ctx, c.query())
 }

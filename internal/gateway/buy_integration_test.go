@@ -102,6 +102,66 @@ func TestAPollNeverReservesAndItsRetryDoes(t *testing.T) {
 	}
 }
 
+func TestAQueuedClickWhoseReservationIsLostSeeksItsOrder(t *testing.T) {
+	t.Parallel()
+
+	sale := onSale(t, 2)
+	db := sale.withOrders()
+	s := start(t, sale.settings)
+
+	first := s.want(pathBuy, sale.click(1), buyQueued)
+	second := s.want(pathBuy, sale.click(2), buyQueued)
+
+	// A failover loses both reservations, and the crowd takes their units.
+	for n, h := range []heard{first, second} {
+		user := fmt.Sprint("buyer-", n+1)
+		keys := []string{sale.scope.ReservationKey(h.ReservationID), sale.scope.UserKey(user), sale.scope.RequestKey(fmt.Sprint("r", n+1))}
+		must(t, sale.rdb.Del(t.Context(), keys...).Err())
+	}
+
+	resume := map[int]string{1: first.Resume, 2: second.Resume}
+
+	for n := range resume {
+		stacktest.Await(t, "the click seeks its order", func() bool {
+			resume[n] = s.want(pathBuy, resumed(sale.click(n), resume[n]), busyPurchase).Resume
+			return strings.HasPrefix(resume[n], resumeSeek)
+		})
+		s.want(pathBuy, resumed(sale.click(n), resume[n]), busyPurchase)
+	}
+
+	purchase := saletest.NewPurchase(sale.scope, "buyer-1", "r1")
+	purchase.ID = first.ReservationID
+	must(t, purchase.Order(t.Context(), db))
+
+	if h := s.awaitBuy(resumed(sale.click(1), resume[1]), buyOrdered); h.OrderID == "" {
+		t.Errorf("no order is named: %s", h.Body)
+	}
+
+	const afterTheMinute = resumeSeek + "1"
+
+	s.awaitBuy(resumed(sale.click(1), afterTheMinute), buyOrdered)
+	s.awaitBuy(resumed(sale.click(2), afterTheMinute), storedSoldOut)
+}
+
+func TestEveryRouteNamesTheOrdersOwnNumber(t *testing.T) {
+	t.Parallel()
+
+	sale := onSale(t, 1)
+	db := sale.withOrders()
+	s := start(t, sale.settings)
+
+	purchase := saletest.NewPurchase(sale.scope, "buyer-1", "r1")
+	purchase.ID = s.want(pathBuy, sale.click(1), buyQueued).ReservationID
+	must(t, purchase.Order(t.Context(), db))
+
+	order := s.awaitBuy(resumed(sale.click(1), "poll"), buyOrdered).OrderID
+	must(t, sale.rdb.HSet(t.Context(), sale.scope.ReservationKey(purchase.ID), "status", "ORDER_CREATED", "order_id", "temporary").Err())
+
+	for _, path := range []string{pathBuy, pathReserve, pathLookup} {
+		stacktest.Await(t, path+" names the order", func() bool { return s.want(path, sale.click(1), buyOrdered).OrderID == order })
+	}
+}
+
 func TestBuyReservesOnlyForAMessageThatPostgresCanRead(t *testing.T) {
 	t.Parallel()
 

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/reservation"
@@ -28,17 +29,43 @@ const (
 	maxSetbacks    = 4
 )
 
+// seekTime is how long a queued click whose reservation Redis has lost waits for its message to become an order.
+const seekTime = time.Minute
+
 // progress is how far a click has come. The service keeps no state, so the app carries it as `resume`. That text needs
 // no signature, because it only chooses among calls that the same user may make anyway.
+//
+// If Redis loses a queued click's reservation, the click buys again at once. If that is refused, its first message may
+// still become an order, so it seeks that order for [seekTime] before the refusal is final.
 type progress struct {
 	step     step
 	setbacks int    // SYSTEM_BUSY answers in a row
 	earlier  string // the reservation of the user's earlier click, if that is the one to poll
+
+	lost      bool  // with stepRetry: the click has been queued
+	seekUntil int64 // with stepPoll: the Unix time until which it seeks its order; 0: it does not
 }
 
-// resume is STEP[.SETBACKS[.EARLIER]].
+// The names of those two states in `resume`. A gateway of 0.10.0 takes them for a retry.
+const (
+	resumeLost = "lost"
+	resumeSeek = "seek-" // followed by seekUntil
+)
+
+func (p *progress) seeks() bool { return p.seekUntil > 0 }
+
+// resume is NAME[.SETBACKS[.EARLIER]].
 func (p *progress) resume() string {
-	switch name := stepNames[p.step]; {
+	name := stepNames[p.step]
+
+	switch {
+	case p.lost:
+		name = resumeLost
+	case p.seeks():
+		name = resumeSeek + strconv.FormatInt(p.seekUntil, 10)
+	}
+
+	switch {
 	case p.earlier != "":
 		return fmt.Sprintf("%s.%d.%s", name, p.setbacks, p.earlier)
 	case p.setbacks > 0:
@@ -62,27 +89,42 @@ func parseProgress(resume string) progress {
 		return progress{step: stepRetry}
 	}
 
-	if name == stepNames[stepPoll] && (earlier == "" || reservation.ValidateID(earlier) == nil) {
-		return progress{step: stepPoll, setbacks: setbacks, earlier: earlier}
+	seekUntil := parseSeek(name)
+
+	switch {
+	case earlier != "" && reservation.ValidateID(earlier) != nil:
+		return progress{step: stepRetry, setbacks: setbacks}
+	case name == stepNames[stepPoll], seekUntil > 0:
+		return progress{step: stepPoll, setbacks: setbacks, earlier: earlier, seekUntil: seekUntil}
+	case name == resumeLost:
+		return progress{step: stepRetry, setbacks: setbacks, earlier: earlier, lost: true}
+	default:
+		return progress{step: stepRetry, setbacks: setbacks}
+	}
+}
+
+// parseSeek returns 0 unless the name is that of a click which seeks its order.
+func parseSeek(name string) int64 {
+	text, seeks := strings.CutPrefix(name, resumeSeek)
+	if !seeks {
+		return 0
 	}
 
-	return progress{step: stepRetry, setbacks: setbacks}
+	until, _ := reservation.ParseNumber(text) // 0 after an error
+
+	return until
 }
 
 // advance applies the app's decision table to the answer of a purchase or a lookup, which then says stop or repeat.
-func (p *progress) advance(answer *response) {
+func (p *progress) advance(answer *response, now time.Time) {
 	switch {
-	case answer.Next == client.NextPoll:
-		p.step = stepPoll
-	case answer.Next == client.NextRepeat:
-		p.step = stepRetry
-	case answer.Final && answer.Code != codeAlreadyReserved, p.step == stepFirst:
+	case answer.Code == string(client.StateQueued):
+		p.poll()
+	case answer.Next != client.NextStop: // SYSTEM_BUSY: the same call is made again
+		p.step = max(p.step, stepRetry)
+	case p.step == stepFirst, isOutcome(answer.Code), !p.doubts(answer, now):
 		return
 	default:
-		// The buyer may still get an order: Redis has not stored this refusal, or has lost the reservation, or a poll
-		// has found that an earlier click holds a unit. Another purchase settles each of them.
-		p.step = stepRetry
-		p.earlier = ""
 		answer.withheldCode = answer.Code
 		answer.Code = client.CodeSystemBusy
 		answer.Final = false
@@ -99,4 +141,49 @@ func (p *progress) advance(answer *response) {
 
 	answer.Next = client.NextRepeat
 	answer.Resume = p.resume()
+}
+
+// poll follows the reservation that has just been found queued.
+func (p *progress) poll() {
+	if p.step != stepPoll { // the click has a reservation of its own now
+		p.earlier = ""
+	}
+
+	*p = progress{step: stepPoll, earlier: p.earlier}
+}
+
+// isOutcome reports whether the code says what became of a reservation. Any other final code says that there is none.
+func isOutcome(code string) bool {
+	switch client.State(code) {
+	case client.StateOrderCreated, client.StateOrderCancelled, client.StateReleasing, client.StateReleased:
+		return true
+	default:
+		return false
+	}
+}
+
+// doubts reports whether the buyer may still get an order despite a refusal or NOT_FOUND. It then chooses the step that
+// settles this.
+func (p *progress) doubts(answer *response, now time.Time) bool {
+	seekLimit := now.Add(seekTime).Unix() + 1 // rounded up
+
+	switch {
+	case answer.Code == codeAlreadyReserved: // an earlier click holds a unit, and a purchase turns to that one
+		*p = progress{step: stepRetry, setbacks: p.setbacks}
+	case p.seeks() && now.Unix() < p.seekUntil:
+		p.seekUntil = min(p.seekUntil, seekLimit) // another instance's clock may be ahead
+	case p.seeks() && !answer.Final: // no order has come, and a purchase gets the refusal stored
+		*p = progress{step: stepRetry, setbacks: p.setbacks}
+	case p.seeks():
+		return false
+	case p.step == stepPoll && !answer.Final: // Redis has lost the reservation
+		p.step = stepRetry
+		p.lost = true
+	case answer.Final && (p.lost || p.step == stepPoll): // it was queued, and can no longer reserve
+		*p = progress{step: stepPoll, setbacks: p.setbacks, earlier: p.earlier, seekUntil: seekLimit}
+	default: // a retry is repeated until Redis has stored its refusal
+		return !answer.Final
+	}
+
+	return true
 }

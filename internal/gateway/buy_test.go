@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/client"
 )
@@ -40,17 +41,36 @@ func TestBuyAppliesTheAppsTable(t *testing.T) {
 		{"retry.4", waits, "QUEUED repeat poll", 0},
 		{"poll", waits, "QUEUED repeat poll", 0},
 		{"poll", busyLookup, "SYSTEM_BUSY repeat poll.1", 250},
-		{"poll", notFound, "SYSTEM_BUSY repeat retry.1", 250},
-		{"poll", final("NOT_FOUND"), "NOT_FOUND stop ", 0},
+		{"poll", notFound, "SYSTEM_BUSY repeat lost.1", 250},
+		{"poll", final("NOT_FOUND"), "SYSTEM_BUSY repeat seek-1061.1", 250},
+		{"poll", final("SOLD_OUT"), "SYSTEM_BUSY repeat seek-1061.1", 250},
+		{"poll", final("RELEASED"), "RELEASED stop ", 0},
 		{"poll", final("ORDER_CREATED"), "ORDER_CREATED stop ", 0},
 		{"poll", final("USER_ALREADY_RESERVED"), "SYSTEM_BUSY repeat retry.1", 250},
 		{"poll.2.abc", waits, "QUEUED repeat poll.0.abc", 0},
 		{"poll.2.abc", busyLookup, "SYSTEM_BUSY repeat poll.3.abc", 1000},
-		{"poll.0.abc", notFound, "SYSTEM_BUSY repeat retry.1", 250},
+		{"poll.0.abc", notFound, "SYSTEM_BUSY repeat lost.1.abc", 250},
+		{"lost.1", waits, "QUEUED repeat poll", 0},
+		{"lost.1", busy, "SYSTEM_BUSY repeat lost.2", 500},
+		{"lost.1", unstored, "SYSTEM_BUSY repeat lost.2", 500},
+		{"lost.1", final("SOLD_OUT"), "SYSTEM_BUSY repeat seek-1061.2", 500},
+		{"lost.1", final("ORDER_CREATED"), "ORDER_CREATED stop ", 0},
+		{"lost.1.abc", waits, "QUEUED repeat poll", 0},
+		{"lost.1.abc", final("SOLD_OUT"), "SYSTEM_BUSY repeat seek-1061.2.abc", 500},
+		{"seek-1001.2", final("SOLD_OUT"), "SYSTEM_BUSY repeat seek-1001.3", 1000},
+		{"seek-1001.2", notFound, "SYSTEM_BUSY repeat seek-1001.3", 1000},
+		{"seek-1001.2", waits, "QUEUED repeat poll", 0},
+		{"seek-1001.2", final("ORDER_CREATED"), "ORDER_CREATED stop ", 0},
+		{"seek-1001.2", final("RELEASING"), "RELEASING stop ", 0},
+		{"seek-9999.2", final("SOLD_OUT"), "SYSTEM_BUSY repeat seek-1061.3", 1000},
+		{"seek-1000.2", final("SOLD_OUT"), "SOLD_OUT stop ", 0},
+		{"seek-1000.2", final("NOT_FOUND"), "NOT_FOUND stop ", 0},
+		{"seek-1000.2", busyLookup, "SYSTEM_BUSY repeat seek-1000.3", 1000},
+		{"seek-1000.2.abc", notFound, "SYSTEM_BUSY repeat retry.3", 1000},
 	} {
 		p := parseProgress(tc.resume)
 		answer := response{Reply: tc.reply}
-		p.advance(&answer)
+		p.advance(&answer, time.Unix(1000, 0))
 
 		got := fmt.Sprintf("%s %s %s", answer.Code, answer.Next, answer.Resume)
 		if got != tc.want || answer.RetryAfterMS < tc.backoffMS || answer.RetryAfterMS > 2*tc.backoffMS {
@@ -72,6 +92,7 @@ func TestAnUnknownResumeIsARetry(t *testing.T) {
 
 	for _, resume := range []string{
 		"first", "null", " ", ".", "POLL", "poll.x", "poll.-1", "poll.64", "poll.0.a b", "poll.0.a.b", "retry.0.abc", "轮询",
+		"seek", "seek-", "seek-0", "seek--1", "seek-x", "lost.0.a b",
 		"poll.0." + strings.Repeat("a", 129), "retry." + strings.Repeat("9", 30),
 	} {
 		if got := parseProgress(resume); got != (progress{step: stepRetry}) {

@@ -21,6 +21,13 @@ LEFT JOIN (SELECT subject, 'a:' || activity_id || ':s:' || sku_id || ':v:' || ac
            FROM seckill.accepted_difference WHERE check_id = 'order_scope_mismatch' AND subject = ANY ($1::text[])) AS e
        ON e.subject = o.reservation_id COLLATE "C"`
 
+// recordsAndRoleSQL adds a row with an empty id unless the server is in recovery. A second statement might reach
+// another server.
+const recordsAndRoleSQL = RecordsSQL + `
+UNION ALL
+SELECT '', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, false, NULL, NULL
+WHERE NOT pg_is_in_recovery()`
+
 const recordColumns = `
 SELECT coalesce(c.reservation_id, o.reservation_id),
        c.outcome, c.activity_id, c.sku_id, c.activity_version, c.bucket_id, c.user_id, c.order_id, c.reason, c.claimed_by, c.claimed_at,
@@ -48,6 +55,16 @@ func Read(ctx context.Context, db Querier, ids []string) (map[string]reservation
 // ReadWithEdits is [Read] with the accepted edits. Gateways do without them: they may run on an older schema.
 func ReadWithEdits(ctx context.Context, db Querier, ids []string) (map[string]reservation.Record, error) {
 	return read(ctx, db, recordsAndEditsSQL, ids)
+}
+
+// ReadWithRole is [Read], and also reports whether a primary has answered. What a standby lacks may still exist.
+func ReadWithRole(ctx context.Context, db Querier, ids []string) (_ map[string]reservation.Record, primary bool, _ error) {
+	records, err := read(ctx, db, recordsAndRoleSQL, ids)
+
+	_, primary = records[""]
+	delete(records, "")
+
+	return records, primary, err
 }
 
 func read(ctx context.Context, db Querier, sql string, ids []string) (map[string]reservation.Record, error) {
