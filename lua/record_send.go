@@ -28,6 +28,7 @@ type SendKind string
 // The kinds of record_send.lua.
 const (
 	SendFirst  SendKind = "send"   // before a send: send_count + 1, last_sent_at_ms
+	SendRepeat SendKind = "repeat" // as SendFirst, for a message that was consumed without a claim: also reconciler/repeated_at_ms
 	SendAgain  SendKind = "resend" // before a resend of a lost message: resend_count + 1, last_sent_at_ms
 	SendStored SendKind = "stored" // after it: mq_position
 )

@@ -1,10 +1,11 @@
 #!lua flags=allow-oom
 -- record_send: records a send attempt before it is made, and the message's
 -- position afterwards. A message counts as absent only once `settle` has passed
--- since last_sent_at_ms.
+-- since last_sent_at_ms. A repeat is a send of a message that was consumed without
+-- a claim. It also notes its time, so that it can be told from a later send.
 --
 -- KEYS  1 reservation
--- ARGV  1 reservation_id  2 expected status  3 send, resend or stored
+-- ARGV  1 reservation_id  2 expected status  3 send, repeat, resend or stored
 --       4 mq_position (stored only; '' before)  5 now_ms (0: Redis TIME)
 -- reply {code, send_count, resend_count}; a count that is not there is ''
 --   0 RECORDED  2 NOT_FOUND  3 STATUS_CHANGED  4 ID_CONFLICT
@@ -27,7 +28,7 @@ end
 if #KEYS ~= 1 or #ARGV ~= 5 then return wrong('ARGV') end
 local rid, expected, kind, position, now = ARGV[1], ARGV[2], ARGV[3], ARGV[4], num(ARGV[5])
 if rid == '' then return wrong('ARGV[1]') end
-if kind ~= 'send' and kind ~= 'resend' and kind ~= 'stored' then return wrong('ARGV[3]') end
+if kind ~= 'send' and kind ~= 'repeat' and kind ~= 'resend' and kind ~= 'stored' then return wrong('ARGV[3]') end
 if (kind == 'stored') ~= (position ~= '') then return wrong('ARGV[4]') end
 if not now then return wrong('ARGV[5]') end
 local t = redis.call('TYPE', KEYS[1]).ok
@@ -47,8 +48,10 @@ if kind == 'stored' then
 end
 if now == 0 then now = millis(redis.call('TIME')) end
 -- never back: after a failover to a node whose clock is behind, the later time is the safe one
-redis.call('HSET', KEYS[1], 'last_sent_at_ms', text(math.max(now, last)))
-if kind == 'send' then
+local sent = text(math.max(now, last))
+redis.call('HSET', KEYS[1], 'last_sent_at_ms', sent)
+if kind == 'repeat' then redis.call('HSET', KEYS[1], 'reconciler/repeated_at_ms', sent) end
+if kind ~= 'resend' then
   r[3], sends = true, sends + 1
   redis.call('HSET', KEYS[1], 'send_count', text(sends))
 else

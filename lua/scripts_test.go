@@ -339,6 +339,9 @@ func TestRecordSend(t *testing.T) {
 				d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "resend_count", "2")
 			},
 		},
+		{"repeat", in(enqueued), run(lua.SendRepeat, enqueued, ""), answer(0, 1, 0), func(w *world, d dump) {
+			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "reconciler/repeated_at_ms", itoa(w.base), "send_count", "1")
+		}},
 		{
 			"the last attempt never moves back", then(in(reserved), resv("last_sent_at_ms", "9007199254740000")),
 			run(lua.SendFirst, reserved, ""), answer(0, 1, 0), func(w *world, d dump) { d.set(w, resvKey, "send_count", "1") },

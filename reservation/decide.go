@@ -26,6 +26,9 @@ const (
 // RowOrphan is the row shown for a member whose hash is gone. The decision table has none for it.
 const RowOrphan = -1
 
+// causeConsumed is the cause of an action on a message that was consumed without a claim.
+const causeConsumed = "consumed_without_claim"
+
 // Input is everything that a decision rests on.
 type Input struct {
 	Member   Member
@@ -217,7 +220,7 @@ func (in Input) decideSettled(unsent bool) Action {
 	case MessageDead:
 		return in.decideDead()
 	case MessageConsumed:
-		return in.act(14, VerbRelease, releasePath(), "consumed_without_claim")
+		return in.act(14, VerbRelease, releasePath(), causeConsumed)
 	case MessagePending:
 		return waits(cmp.Or(m.Cause, "message_pending"))
 	case MessageRetrying:

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// This file is early recovery's part of the decision table, with all its timing. Two feeds bring reservations to it:
+// This file is early recovery's part of the decision table, with the delays that it must respect. Two feeds bring reservations to it:
 // a periodic walk through all undecided ones, and hints at those that have just changed.
 
 // EarlyDelay is how long early recovery leaves a reservation alone. Each feed has its own.
 type EarlyDelay struct {
-	enqueued time.Duration // since it became ENQUEUED; 0: an answer counts at once, even before that
+	enqueued time.Duration // since it became ENQUEUED; 0: an order or a rejection needs neither a delay nor that status
 	settle   time.Duration // since the last send attempt, before a resend
 }
 
-// FollowsHints reports whether early recovery acts ahead of its walk. A shop that has chosen a delay keeps it.
+// FollowsHints reports whether early recovery acts ahead of its walk. Setting FirstLook, even to its default, turns that off.
 func (p Policy) FollowsHints() bool {
 	return !p.FirstLookSet && p.FirstLook == DefaultPolicy().FirstLook
 }
@@ -25,32 +25,43 @@ func (p Policy) ResendsEarly() bool { return p.LostMessage == LostMessageResend 
 // WalkDelay is the delay for the reservations that the walk finds.
 func (p Policy) WalkDelay() EarlyDelay { return EarlyDelay{enqueued: p.FirstLook, settle: p.Settle} }
 
+// rushSettle replaces the default Settle for the hints. That wait protects a release, whereas a second copy is harmless.
+const rushSettle = 2 * time.Second
+
 // HintDelay is the delay for the reservations that the hints find. It is the walk's where hints are not followed.
 func (p Policy) HintDelay() EarlyDelay {
-	if !p.FollowsHints() {
+	switch {
+	case !p.FollowsHints():
 		return p.WalkDelay()
+	case p.Settle == DefaultPolicy().Settle:
+		return EarlyDelay{settle: rushSettle}
+	default:
+		return EarlyDelay{settle: p.Settle}
 	}
-
-	return EarlyDelay{settle: p.Settle}
 }
 
 // Resend is the time from a send to the early resend of its absent message.
 func (d EarlyDelay) Resend() time.Duration { return max(d.enqueued, d.settle) }
 
 // PlanEarly returns what early recovery does on the input's evidence, and the Redis time from which it may do so. That
-// is NowMS or later. It is a part of [Decide] that never fences and opens no task. ok is false if nothing is to be done
-// before the reservation expires.
+// is NowMS or later. It allows only those actions of [Decide] that neither fence nor open a task. ok is false if
+// nothing is to be done before the reservation expires.
 func PlanEarly(in Input, delay EarlyDelay) (a Action, atMS int64, ok bool) {
 	switch {
 	case in.Orders.State == OrderExists, in.Orders.State == OrderRejected:
 		a = Decide(in)
 		atMS, ok = in.earlyAnswerMS(delay)
-	case in.Orders.State != OrderNone:
+	case in.Orders.State != OrderNone: // fenced, contradictory or unread: that is left to the fencer
 	case in.Messages.State == MessageAbsent:
 		a = in.resend(cmp.Or(in.Messages.Cause, "message_lost"))
 		atMS, ok = in.EarlyResendMS(delay)
-	case in.Messages.Deleted(): // the consumer may have it, so it gets the walk's time
+	case in.Messages.Deleted(): // the consumer may have read it before the broker deleted it, so there is no hurry
 		a = in.resend(in.Messages.Cause)
+		atMS, ok = in.EarlyResendMS(in.Policy.WalkDelay())
+	case in.Messages.State == MessageConsumed && in.Policy.FollowsHints():
+		// A consumer skips what lands on the offsets that a crashed broker reuses. But it may also have acknowledged
+		// the message before it orders, so this gets the walk's time too. Row 14 counts the release, if one follows.
+		a = in.act(10, VerbResend, nil, causeConsumed)
 		atMS, ok = in.EarlyResendMS(in.Policy.WalkDelay())
 	}
 
@@ -58,13 +69,16 @@ func PlanEarly(in Input, delay EarlyDelay) (a Action, atMS int64, ok bool) {
 		return Action{}, 0, false
 	}
 
-	a.DeferMS = in.Member.ExpiryScoreMS // an effect that fails moves no score
+	a.DeferMS = in.Member.ExpiryScoreMS // if the action fails, the reservation keeps its place in reservation_expiry
 
 	return a, atMS, true
 }
 
-// DecideEarly is what [PlanEarly] allows now, with the walk's delay. ok is false if the reservation is left as it is.
+// DecideEarly is what [PlanEarly] allows now in a shop that has set Policy.FirstLook. ok is false if the reservation is
+// left as it is.
 func DecideEarly(in Input) (a Action, ok bool) {
+	in.Policy.FirstLookSet = true
+
 	a, atMS, ok := PlanEarly(in, in.Policy.WalkDelay())
 	if !ok || atMS > in.NowMS {
 		return Action{}, false
@@ -94,20 +108,34 @@ func (in Input) earlyAnswerMS(delay EarlyDelay) (atMS int64, ok bool) {
 // evidence, so it tells when a search is worth making. ok is false if the reservation gets none.
 //
 // Every send is on record before it is made, so neither a crash nor a restart leads to a second early one.
+// One that no broker took does not count.
 func (in Input) EarlyResendMS(delay EarlyDelay) (atMS int64, ok bool) {
 	r := &in.Member.Reservation
 
-	unused := r.LastSentAtMS <= r.UpdatedAtMS || in.EarlySendBlocked
+	unused := r.LastSentAtMS <= r.UpdatedAtMS || in.EarlySendBlocked // UpdatedAtMS is when it became ENQUEUED
 	sendable := in.Refusals < in.Policy.MaxRefusals && in.unbuildable() == nil
 	dueMS := max(r.UpdatedAtMS+delay.enqueued.Milliseconds(), r.LastAttemptMS()+delay.settle.Milliseconds())
 
 	return in.beforeExpiry(dueMS, r.Status == StatusEnqueued && in.Policy.ResendsEarly() && unused && sendable)
 }
 
-// beforeExpiry adds the conditions that all early actions share to those of one.
+// beforeExpiry takes an action's own time and condition, and adds the conditions that hold for all.
 func (in Input) beforeExpiry(dueMS int64, allowed bool) (atMS int64, ok bool) {
 	m := &in.Member
 	atMS = max(dueMS, in.NowMS)
 
 	return atMS, allowed && in.Policy.FirstLook > 0 && !m.Missing && m.Malformed == nil && atMS < m.Reservation.ExpiresAtMS
+}
+
+// Repeated reports whether the last send was the early resend of a message that had been consumed without a claim.
+func (r Reservation) Repeated() bool { return r.RepeatedAtMS > 0 && r.RepeatedAtMS == r.LastSentAtMS }
+
+// AwaitedSinceMS is the time from which the consumer owes an answer. It is [Reservation.LastAttemptMS], except that a
+// repeat gives no more time: that would hide a faulty consumer.
+func (r Reservation) AwaitedSinceMS() int64 {
+	if r.Repeated() {
+		r.LastSentAtMS = 0 // any send before the early one preceded UpdatedAtMS
+	}
+
+	return r.LastAttemptMS()
 }

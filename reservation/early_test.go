@@ -65,3 +65,51 @@ func TestDecideEarly(t *testing.T) {
 		}
 	}
 }
+
+func TestWhenEarlyRecoveryActs(t *testing.T) {
+	const (
+		sentMS = 1_000_000
+		never  = -1
+	)
+
+	type evidence struct {
+		orders   reservation.OrderState
+		messages reservation.MessageEvidence
+	}
+
+	all := []evidence{
+		{reservation.OrderRejected, reservation.MessageEvidence{}},
+		{reservation.OrderNone, reservation.MessageEvidence{State: reservation.MessageAbsent}},
+		{reservation.OrderNone, reservation.UnknownMessages(reservation.CauseRetentionPassed)},
+		{reservation.OrderNone, reservation.MessageEvidence{State: reservation.MessageConsumed}},
+		{reservation.OrderNone, reservation.MessageEvidence{State: reservation.MessagePending}},
+	}
+
+	for name, c := range map[string]struct {
+		change  func(*reservation.Input)
+		seconds [5]int64 // after the send, for each evidence
+	}{
+		"the defaults":          {func(*reservation.Input) {}, [5]int64{0, 2, 30, 30, never}},
+		"a shorter settle":      {func(in *reservation.Input) { in.Policy.Settle = 5 * time.Second }, [5]int64{0, 5, 30, 30, never}},
+		"a longer settle":       {func(in *reservation.Input) { in.Policy.Settle = time.Minute }, [5]int64{0, 60, 60, 60, never}},
+		"first_look: 30s":       {func(in *reservation.Input) { in.Policy.FirstLookSet = true }, [5]int64{30, 30, 30, never, never}},
+		"first_look: 1s":        {func(in *reservation.Input) { in.Policy.FirstLook = time.Second }, [5]int64{1, 10, 10, never, never}},
+		"first_look: 0":         {func(in *reservation.Input) { in.Policy.FirstLook = 0 }, [5]int64{never, never, never, never, never}},
+		"max_resends: 0":        {func(in *reservation.Input) { in.Policy.MaxResends = 0 }, [5]int64{0, never, never, never, never}},
+		"lost_message: release": {func(in *reservation.Input) { in.Policy.LostMessage = reservation.LostMessageRelease }, [5]int64{0, never, never, never, never}},
+		"it expires first":      {func(in *reservation.Input) { in.Member.Reservation.ExpiresAtMS = sentMS + 30_000 }, [5]int64{0, 2, never, never, never}},
+		"resent before":         {func(in *reservation.Input) { in.Member.Reservation.LastSentAtMS = sentMS + 1 }, [5]int64{0, never, never, never, never}},
+		"not marked as sent":    {func(in *reservation.Input) { in.Member.Reservation.Status = reservation.StatusReserved }, [5]int64{1, never, never, never, never}},
+	} {
+		for i, e := range all {
+			in := reservation.Input{Orders: reservation.OrderEvidence{State: e.orders}, Messages: e.messages, NowMS: sentMS, Policy: reservation.DefaultPolicy()}
+			in.Member.Reservation = reservation.Reservation{Status: reservation.StatusEnqueued, ReservedAtMS: sentMS, UpdatedAtMS: sentMS, ExpiresAtMS: 2 * sentMS}
+			c.change(&in)
+
+			a, atMS, ok := reservation.PlanEarly(in, in.Policy.HintDelay())
+			if want := c.seconds[i]; ok != (want != never) || (ok && atMS != sentMS+1000*want) || a.Verb == reservation.VerbRelease {
+				t.Errorf("%s, with %+v: %+v after %d ms, %t; want it after %d s", name, e, a, atMS-sentMS, ok, want)
+			}
+		}
+	}
+}

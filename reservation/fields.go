@@ -63,7 +63,7 @@ func NewOwnFields(fields map[string]string) OwnFields {
 func packOwn(fields map[string]string) OwnFields {
 	var names []string
 	for name := range fields {
-		if contractFields[name] == nil {
+		if contractFields[name] == nil && name != repeatedAtField {
 			names = append(names, name)
 		}
 	}

@@ -32,6 +32,7 @@ type Reservation struct {
 	SendCount     int64  // sends recorded before they were made
 	ResendCount   int64  // sends of a message that was proved lost
 	LastSentAtMS  int64  // written before each send
+	RepeatedAtMS  int64  // LastSentAtMS of the early resend of a consumed message
 	Position      string // mq_position: broker,queueId,queueOffset,offsetMsgId
 
 	Own OwnFields `json:"-"` // what the shop has added, for its message
@@ -50,6 +51,9 @@ var Fields = []string{
 	"order_id", "error_code", "release_reason", "released_at_ms", "schema_version",
 	"retry_count", "send_count", "resend_count", "last_sent_at_ms", "mq_position",
 }
+
+// repeatedAtField is the daemon's own note, so it is not among [Fields]. No field of a shop can have a slash in its name.
+const repeatedAtField = "reconciler/repeated_at_ms"
 
 // MalformedError says why a hash is not a reservation of its scope: row 0 of [Decide].
 type MalformedError struct {
@@ -105,6 +109,7 @@ func readNumbers(r *Reservation, fields map[string]string) (malformed *Malformed
 	r.SendCount = number("send_count")
 	r.ResendCount = number("resend_count")
 	r.LastSentAtMS = number("last_sent_at_ms")
+	r.RepeatedAtMS = number(repeatedAtField)
 	return malformed
 }
 

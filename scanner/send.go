@@ -157,7 +157,7 @@ func (d *Dispatcher) Resend(ctx context.Context, cases []worker.Case, tally *wor
 	d.wait(ctx, waiting, tally)
 }
 
-// SendEarly sends lost messages again before their reservations expire. Whatever the outcome, it counts no resend
+// SendEarly sends lost or skipped messages again before their reservations expire. Whatever the outcome, it counts no resend
 // and moves no score: what is still lost at the expiry is left to [Dispatcher.Resend].
 func (d *Dispatcher) SendEarly(ctx context.Context, cases []worker.Case, tally *worker.Tally) {
 	var chains [][]reservation.Effect
@@ -194,10 +194,15 @@ func (d *Dispatcher) send(ctx context.Context, cases []worker.Case, tally *worke
 	}
 	chains := make([][]reservation.Effect, len(cases))
 	for i, c := range cases {
+		record := reservation.RecordSend
+		if c.Repeats() {
+			record = reservation.RecordRepeat
+		}
+
 		m := c.Member()
 		chains[i] = []reservation.Effect{{
 			Op: reservation.OpRecordSend, Scope: m.Scope, ID: m.ID,
-			Expected: string(m.Reservation.Status), Record: reservation.RecordSend,
+			Expected: string(m.Reservation.Status), Record: record,
 		}}
 	}
 	var recorded []worker.Case

@@ -393,6 +393,23 @@ tests:
             exp_annotations:
               summary: 'Many messages are lost, or consumed without an order'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillLostMessages.md
+  - name: SeckillLostMessages counts a consumed message once, whether or not its resend helps
+    interval: 1m
+    input_series:
+      - {series: 'seckill_acting{instance="a"}', values: '1x20'}
+      - {series: 'seckill_acting{instance="b"}', values: '1x20'}
+      - {series: 'seckill_decisions_total{instance="a",row="10",verb="resend"}', values: '0+20x20'}
+      - {series: 'seckill_decisions_total{instance="b",row="10",verb="resend"}', values: '0+8x20'}
+      - {series: 'seckill_decisions_total{instance="b",row="10",verb="wait"}', values: '0+500x20'}
+      - {series: 'seckill_decisions_total{instance="b",row="14",verb="release"}', values: '0+8x20'}
+    alert_rule_test:
+      - alertname: SeckillLostMessages
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: 'Many messages are lost, or consumed without an order'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillLostMessages.md
   - name: SeckillLostMessages before the first scrape
     interval: 1m
     input_series:

@@ -173,8 +173,9 @@ groups:
           summary: '{{ $value }} live buckets cannot be read, so their backlog is unknown'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillScopesUnreadable.md
       - alert: SeckillLostMessages
-        # The second term counts what a new process met before its first scrape.
-        expr: '(sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_decisions_total{row=~"12|14"}[10m])) > 100 or (sum by (instance, cluster, namespace, job, env, environment, installation) (seckill_decisions_total{row=~"12|14"}) > 100 and on (instance, cluster, namespace, job, env, environment, installation) time() - process_start_time_seconds < 600)) and on (instance, cluster, namespace, job, env, environment, installation) seckill_acting == 1'
+        # Row 10 resends a consumed message, and row 14 may release it later. Separate sums count it only once.
+        # The last term counts what a new process met before its first scrape.
+        expr: '(sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_decisions_total{row=~"12|14"}[10m])) > 100 or sum by (instance, cluster, namespace, job, env, environment, installation) (increase(seckill_decisions_total{row=~"10|12",verb="resend"}[10m])) > 100 or ((sum by (instance, cluster, namespace, job, env, environment, installation) (seckill_decisions_total{row=~"12|14"}) > 100 or sum by (instance, cluster, namespace, job, env, environment, installation) (seckill_decisions_total{row=~"10|12",verb="resend"}) > 100) and on (instance, cluster, namespace, job, env, environment, installation) time() - process_start_time_seconds < 600)) and on (instance, cluster, namespace, job, env, environment, installation) seckill_acting == 1'
         labels:
           severity: warning
         annotations:

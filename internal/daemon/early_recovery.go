@@ -37,7 +37,7 @@ const (
 	earlyRecoveryYield = 5 * time.Second
 )
 
-// walkJob rests after a long walk, which then takes about a tenth of the time.
+// walkJob rests nine times as long as a walk took, up to [walkRest].
 func (d *Daemon) walkJob() schedule.Job {
 	var restUntil time.Time
 	scheduled := func(ctx context.Context) (schedule.Result, error) {
@@ -70,7 +70,7 @@ func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
 	return tally.Counts(), tally.Err()
 }
 
-// walkOnce is listed only if it has changed something. What it fails to do is done when the reservation expires.
+// walkOnce is the walk of a single pass, whose verdict lists it only if it has changed something. What it fails to do is done when the reservation expires.
 func (d *Daemon) walkOnce(ctx context.Context) []JobVerdict {
 	seen, tally := d.walk.Pass(ctx)
 	tally.Failed(d.consumerWatch.Review(ctx, seen))
@@ -121,7 +121,7 @@ func (d *Daemon) hintJob(name string, offset time.Duration, part func(context.Co
 		Auxiliary: true, Offset: offset, Wanted: d.wantsHints, Quiet: append(worker.QuietCounts(), worker.DoneOrderCreated),
 		Run: func(ctx context.Context) (schedule.Result, error) {
 			tally := run(ctx)
-			if tally.HasFailed() && ctx.Err() == nil { // no error: the walk reports one that lasts
+			if tally.HasFailed() && ctx.Err() == nil { // the job does not fail, because the walk reports an error that lasts
 				logged.Do(func() {
 					d.log.Info("early recovery leaves some work to its next walk", "job", name, "error", tally.Err())
 				})

@@ -8,7 +8,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Messages finds messages in RocketMQ by message_id. A message without an answer is UNKNOWN.
+// Messages finds messages in RocketMQ by message_id. One that is missing from the result is UNKNOWN.
 type Messages interface {
 	Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence
 }
@@ -21,6 +21,7 @@ type Settler interface {
 // Sender sends a message once more before its reservation expires.
 type Sender interface {
 	SendEarly(ctx context.Context, cases []worker.Case, tally *worker.Tally)
+	// Refusals is how often a broker has refused this message.
 	Refusals(id string) int64
 }
 
@@ -100,7 +101,7 @@ func (a actor) decide(inputs []reservation.Input) (cases []worker.Case) {
 	return cases
 }
 
-// forbidden reports whether the mode or a pause forbids every change.
+// forbidden reports whether the mode or a pause of the fencer forbids every change.
 func (a actor) forbidden(ctx context.Context) bool {
 	return a.worker.Actor.Observe.Now(ctx) || a.paused(ctx, worker.JobFencer)
 }
@@ -125,7 +126,9 @@ func (a actor) act(ctx context.Context, cases []worker.Case, tally *worker.Tally
 
 	_, cases = worker.Split(cases, func(c *worker.Case) bool { return held[c.Input.Member.Scope] })
 	for i := range cases {
-		tally.Decided(cases[i].Member(), cases[i].Action, false)
+		if c := &cases[i]; !c.Repeats() || !c.Input.Member.Reservation.Repeated() { // a repeat that no broker took was counted then
+			tally.Decided(c.Member(), c.Action, false)
+		}
 	}
 
 	rejected, cases := worker.SplitByVerb(cases, reservation.VerbCompensate)

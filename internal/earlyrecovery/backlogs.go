@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// fewMessages are cheap to search for. That is also quicker than the offsets, which a consumer commits only every few seconds.
+	// fewMessages are cheap to search for. That is also quicker than waiting for the offsets, which a consumer commits only every few seconds.
 	fewMessages = 256
 
 	// The bounds of how long a reading of the offsets is used.
@@ -18,7 +18,7 @@ const (
 )
 
 // backlogs keeps the search away from a consumer's backlog, where a resent message would only wait as well.
-// It reads the offsets itself. The walk's readings are too old for it, and this one's would distort the walk's speeds.
+// It reads the offsets itself. The walk's readings are too old for it, and these would distort the walk's speeds.
 type backlogs struct {
 	groups []worker.Group
 	readAt time.Time
@@ -66,6 +66,7 @@ func sumByGroup(consumers Consumers, activities map[string]*waiting) map[int]wai
 }
 
 // backlogStart is the time of the oldest message in the group's backlog, if that is too long to search.
+// math.MaxInt64 lets every message be searched for, and 0 none.
 func (b *backlogs) backlogStart(ctx context.Context, consumers Consumers, group int, w waiting) int64 {
 	if w.buyers <= fewMessages {
 		return math.MaxInt64
@@ -95,7 +96,7 @@ func (b *backlogs) lifetime(g worker.Group, w waiting) time.Duration {
 	case g.Lag <= fewMessages:
 		return minBacklogAge
 	default:
-		silence := min(b.readAt.Sub(w.answeredAt), maxBacklogAge/2)
+		silence := min(b.readAt.Sub(w.answeredAt), maxBacklogAge/2) // negative after a later answer
 		return max(2*silence, minBacklogAge)
 	}
 }

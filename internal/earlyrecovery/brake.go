@@ -24,7 +24,8 @@ const brakeMemory = 24 * time.Hour
 //
 // Suppose ten units are released, and the SKU has no order after that. The brake engages once ten buyers who reserved
 // since are refused too, or fewer if no other such buyer still waits. It stays engaged until the next order. A buyer who
-// already has an order does not count, because that explains the refusal. It is safe for concurrent use.
+// already has an order, or was already refused since the SKU's last one, does not count: that refusal says nothing new
+// about the SKU. It is safe for concurrent use.
 type brake struct {
 	mu   sync.Mutex
 	skus map[sku]sinceOrder
@@ -35,9 +36,11 @@ type sinceOrder struct {
 	orderSeenAt time.Time
 	changedAt   time.Time
 	releasedMS  int64 // Redis time of the first fast release; 0: there was none
-	units       int   // released fast, of the buyers who reserved before that
+	units       int   // how many reservations from before that time were released fast
 	refused     int   // buyers who reserved after it
 	engaged     bool
+
+	refusedUsers map[string]bool // all whose refusal was judged
 }
 
 func (b *brake) set(of sku, s sinceOrder) {
@@ -60,7 +63,7 @@ func (b *brake) noteOrders(ordered map[sku]bool) {
 	maps.DeleteFunc(b.skus, func(_ sku, s sinceOrder) bool { return time.Since(s.changedAt) > brakeMemory })
 }
 
-// noteReleases takes reservations as they are after a release that began at that time.
+// noteReleases counts the released ones among the reservations, unless an order has come since their release began.
 func (b *brake) noteReleases(after []reservation.Input, began time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -102,7 +105,7 @@ func (b *brake) admit(ctx context.Context, orders Postgres, others *undecided, r
 	unjudged := map[string]bool{}
 	again := map[sku]int{}
 
-	for activity, buyers := range b.refusedAgain(refused) {
+	for activity, buyers := range b.refusedSinceRelease(refused) {
 		served, err := orders.BuyersWithOrders(ctx, activity, slices.Collect(maps.Keys(buyers)))
 		if err != nil {
 			unjudged[activity] = true
@@ -124,17 +127,35 @@ func (b *brake) admit(ctx context.Context, orders Postgres, others *undecided, r
 		b.noteRefusals(again, others.newestUnanswered())
 	}
 
+	_, judged := worker.Split(refused, func(c *worker.Case) bool { return unjudged[c.Input.Member.Scope.ActivityID] })
+	b.noteUsers(judged)
+
 	engaged := b.engaged()
-	_, admitted := worker.Split(refused, func(c *worker.Case) bool {
-		of := skuOf(c.Input.Member.Scope)
-		return engaged[of] || unjudged[of.activityID]
-	})
+	_, admitted := worker.Split(judged, func(c *worker.Case) bool { return engaged[skuOf(c.Input.Member.Scope)] })
 
 	return admitted
 }
 
-// refusedAgain returns, by activity, the buyers who reserved after a fast release that no order has followed.
-func (b *brake) refusedAgain(refused []worker.Case) map[string]map[worker.SKUBuyer]bool {
+// noteUsers remembers the buyers of refusals that have been judged.
+func (b *brake) noteUsers(judged []worker.Case) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	for i := range judged {
+		m := &judged[i].Input.Member
+
+		s := b.skus[skuOf(m.Scope)]
+		if s.refusedUsers == nil {
+			s.refusedUsers = map[string]bool{}
+		}
+
+		s.refusedUsers[m.Reservation.UserID] = true
+		b.set(skuOf(m.Scope), s)
+	}
+}
+
+// refusedSinceRelease returns, by activity, the newly refused buyers who reserved after a fast release that no order has followed.
+func (b *brake) refusedSinceRelease(refused []worker.Case) map[string]map[worker.SKUBuyer]bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
@@ -144,7 +165,7 @@ func (b *brake) refusedAgain(refused []worker.Case) map[string]map[worker.SKUBuy
 		m := &refused[i].Input.Member
 		of := skuOf(m.Scope)
 
-		if releasedMS := b.skus[of].releasedMS; releasedMS == 0 || m.Reservation.ReservedAtMS < releasedMS {
+		if s := b.skus[of]; s.releasedMS == 0 || m.Reservation.ReservedAtMS < s.releasedMS || s.refusedUsers[m.Reservation.UserID] {
 			continue
 		}
 
@@ -169,7 +190,8 @@ func (b *brake) noteRefusals(again map[sku]int, newestUnansweredMS map[sku]int64
 		}
 
 		s.refused += buyers
-		if s.refused >= s.units || newestUnansweredMS[of] <= s.releasedMS {
+
+		if nobodyElseWaits := newestUnansweredMS[of] <= s.releasedMS; nobodyElseWaits || s.refused >= s.units {
 			s.engaged = true
 		}
 

@@ -66,6 +66,7 @@ func (w *groupWatch) refresh(ctx context.Context, from Consumers, kept time.Dura
 	w.history = history
 }
 
+// follow adds a reading, and fills in the fields of g that follow from several.
 func (h *groupHistory) follow(g *worker.Group, now time.Time) {
 	if n := len(h.offsets); n > 0 && h.offsets[n-1].passed != g.Passed {
 		h.movedAt = now
@@ -100,7 +101,7 @@ func (w *groupWatch) of(from Consumers, activityID string) (int, worker.Group) {
 }
 
 // doubt notes the groups in whose backlog more messages were presumed than it holds: some of them are lost or
-// consumed, and only a search tells which. It reports whether there is a new such group.
+// consumed, and only a search tells which. It reports whether a group is doubted that was not before.
 func (w *groupWatch) doubt(presumed map[int]int64) (newly bool) {
 	doubted := map[int]bool{}
 	for i, n := range presumed {

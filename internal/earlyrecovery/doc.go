@@ -1,12 +1,15 @@
 // Package earlyrecovery acts on reservations before they expire, while their buyers are still there. It marks an
-// order, releases a rejected unit, or resends a message once. It never fences: that is the fencer's work, at the expiry.
+// order in Redis, releases a rejected unit, or resends a message once. It never fences: that is the fencer's work, at the expiry.
+// An answer, in this package, is the consumer's: an order or a rejection in PostgreSQL.
 //
 // [reservation.PlanEarly] decides what is done and when. One actor (actor.go) reads the evidence, asks that function,
 // and acts. Two feeds bring it reservations:
 //
-//   - The [Walk] reads every undecided reservation, so it cannot run often. It also finds out what each buyer waits
-//     for, which the alarms need.
-//   - The [Hints] follow only what is new, so they run every second. Whatever they miss or hold back is left to the walk.
+//   - The [Walk] reads every undecided reservation, so it runs only every five seconds, and acts 30 seconds after the
+//     send (fencer.first_look). It also finds out what each buyer waits for, which the alarms need.
+//   - The [Hints] follow only what is new, so they run every second. They act on an answer at once, and on a lost
+//     message after two seconds. Setting fencer.first_look turns them off.
 //
+// What the hints miss, or their brake holds back, is left to the walk, and what that misses to the scanner and the fencer.
 // Neither feed's memory is needed for safety, because each decision rests on a fresh read.
 package earlyrecovery

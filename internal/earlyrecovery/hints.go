@@ -14,7 +14,7 @@ import (
 type Scopes interface {
 	// Occupied lists the buckets that may have undecided reservations. One that did not answer maps to its error.
 	Occupied(ctx context.Context) (map[reservation.Scope]error, error)
-	// Check verifies that PostgreSQL is authoritative for the buckets, and sorts them by condition.
+	// Check verifies that PostgreSQL is authoritative for the buckets, and tells which may be changed.
 	Check(ctx context.Context, scopes []reservation.Scope) (worker.Workable, error)
 }
 
@@ -52,8 +52,9 @@ type Deps struct {
 // Hints feed the actor with the reservations that have just changed. They follow the new ids in reservation_expiry and
 // the new claims in PostgreSQL.
 //
-// They have three parts, which run side by side so that none waits for another's service: [Hints.Release],
-// [Hints.Confirm] and [Hints.Resend]. No part may overlap itself. None stores tasks or reports waiting buyers.
+// They have three parts, which run side by side so that no release waits for a search of RocketMQ:
+// [Hints.Release], [Hints.Confirm] and [Hints.Resend]. No part may overlap itself.
+// None stores tasks or reports waiting buyers.
 type Hints struct {
 	Deps
 
@@ -80,7 +81,7 @@ func (h *Hints) actor() actor {
 	return a
 }
 
-// refresh reads the hints, unless another part has just done so.
+// refresh reads the new claims and ids, unless another part has just done so.
 func (h *Hints) refresh(ctx context.Context, tally *worker.Tally) {
 	select {
 	case h.refreshing <- struct{}{}:
@@ -109,7 +110,7 @@ func (h *Hints) refresh(ctx context.Context, tally *worker.Tally) {
 	h.brake.noteOrders(h.undecided.update(found, answers))
 }
 
-// Idle frees the hints once they are outdated. Call it instead of a part while there is nothing to do.
+// Idle frees the claims and ids once they are outdated. Call it instead of a part while there is nothing to do.
 func (h *Hints) Idle() {
 	select {
 	case h.refreshing <- struct{}{}:
@@ -140,7 +141,7 @@ func (h *Hints) read(ctx context.Context, refs []reservation.Ref, tally *worker.
 	inputs := h.actor().inputs(pages)
 	for i := range inputs {
 		m := &inputs[i].Member
-		m.ExpiryScoreMS = m.Reservation.ExpiresAtMS // the score is not read, and is at least that
+		m.ExpiryScoreMS = m.Reservation.ExpiresAtMS // a named page has no scores, and none is below the expiry
 	}
 
 	return inputs
@@ -185,9 +186,22 @@ func (h *Hints) readWithOrders(ctx context.Context, refs []reservation.Ref, tall
 	return slices.DeleteFunc(inputs, func(in reservation.Input) bool { return !workable[in.Member.Scope] })
 }
 
-// mayAct also respects a pause of the walk's job, which is the only one that operators see.
-func (h *Hints) mayAct(ctx context.Context) bool {
-	return !h.Walk.Actor.Observe.Now(ctx) && !h.Walk.Paused(ctx, worker.JobEarlyRecovery)
+// permitted returns the reservations that no hold protects, or none while the mode or a pause forbids the part's work.
+// Only those count as attempted, so the others are tried as soon as that ends.
+func (h *Hints) permitted(ctx context.Context, refs []reservation.Ref, tally *worker.Tally, furtherJobs ...string) []reservation.Ref {
+	paused := func(job string) bool { return h.Walk.Paused(ctx, job) }
+
+	if len(refs) == 0 || h.actor().forbidden(ctx) || paused(worker.JobEarlyRecovery) || slices.ContainsFunc(furtherJobs, paused) {
+		return nil
+	}
+
+	held, err := h.Walk.Scopes.Held(ctx)
+	if err != nil {
+		tally.Failed(fmt.Errorf("read which scopes are held: %w", err))
+		return nil
+	}
+
+	return slices.DeleteFunc(refs, func(ref reservation.Ref) bool { return held[ref.Scope] })
 }
 
 func refsOf(inputs []reservation.Input) []reservation.Ref {

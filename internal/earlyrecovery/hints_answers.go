@@ -14,11 +14,9 @@ func (h *Hints) Release(ctx context.Context) *worker.Tally {
 	tally := worker.NewTally()
 	h.refresh(ctx, tally)
 
-	rejected := h.undecided.takeAnswered(reservation.OutcomeRejected, h.brake.engaged())
-	for batch := range slices.Chunk(rejected, h.Walk.Limits.Batch) {
-		if !h.mayAct(ctx) {
-			break
-		}
+	rejected := h.undecided.dueAnswered(reservation.OutcomeRejected, h.brake.engaged())
+	for batch := range slices.Chunk(h.permitted(ctx, rejected, tally, worker.JobCompensator), h.Walk.Limits.Batch) {
+		h.undecided.attemptAnswers(batch)
 
 		cases := h.decideAnswered(ctx, batch, reservation.OrderRejected, tally)
 		cases = h.brake.admit(ctx, h.Postgres, &h.undecided, cases, tally)
@@ -28,7 +26,7 @@ func (h *Hints) Release(ctx context.Context) *worker.Tally {
 
 		after := h.read(ctx, refsOfCases(cases), tally)
 		h.brake.noteReleases(after, began)
-		h.keepOpen(after)
+		h.keepOpen(after) // to stop following the released ones
 	}
 
 	return tally
@@ -39,11 +37,9 @@ func (h *Hints) Confirm(ctx context.Context) *worker.Tally {
 	tally := worker.NewTally()
 	h.refresh(ctx, tally)
 
-	ordered := h.undecided.takeAnswered(reservation.OutcomeOrder, nil)
-	for batch := range slices.Chunk(ordered, h.Walk.Limits.Batch) {
-		if !h.mayAct(ctx) {
-			break
-		}
+	ordered := h.undecided.dueAnswered(reservation.OutcomeOrder, nil)
+	for batch := range slices.Chunk(h.permitted(ctx, ordered, tally), h.Walk.Limits.Batch) {
+		h.undecided.attemptAnswers(batch)
 
 		cases := h.decideAnswered(ctx, batch, reservation.OrderExists, tally)
 

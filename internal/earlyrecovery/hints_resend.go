@@ -19,13 +19,17 @@ func (h *Hints) Resend(ctx context.Context) *worker.Tally {
 
 	h.refresh(ctx, tally)
 
-	minAge := policy.HintDelay().Resend() - 2*h.Every // a reservation is listed up to two runs late, and its hash has the exact time
+	// The fencer's poll wakes the hints, so a reservation is listed up to two runs late. Its hash then has the exact time.
+	minAge := policy.HintDelay().Resend() - 2*h.Every
 	beforeMS := h.backlogs.searchBefore(ctx, h.Walk.Consumers, h.undecided.unanswered(minAge))
 
-	due := h.undecided.takeUnanswered(minAge, beforeMS, h.Walk.Limits.Batch)
-	if len(due) == 0 || !h.mayAct(ctx) {
+	due := h.permitted(ctx, h.undecided.dueUnanswered(minAge, beforeMS), tally)
+	if len(due) == 0 {
 		return tally
 	}
+
+	due = due[max(len(due)-h.Walk.Limits.Batch, 0):] // the youngest, because the walk has the others
+	h.undecided.attemptSearches(due)
 
 	absent := h.findAbsent(ctx, h.worthSearching(h.read(ctx, due, tally)))
 	h.actor().act(ctx, h.decideAbsent(ctx, absent, tally), tally)
@@ -37,11 +41,12 @@ func (h *Hints) Resend(ctx context.Context) *worker.Tally {
 func (h *Hints) worthSearching(inputs []reservation.Input) (due []reservation.Input) {
 	for _, in := range inputs {
 		r := &in.Member.Reservation
-		delay := in.Policy.HintDelay()
 
-		switch atMS, resends := in.EarlyResendMS(delay); {
-		case r.Status.Unsent() && in.NowMS < r.ExpiresAtMS: // the scanner sends it
-			h.undecided.searchIn(in.Member.ID, delay.Resend())
+		switch atMS, resends := in.EarlyResendMS(in.Policy.HintDelay()); {
+		case r.Status.Unsent() && in.NowMS < r.ExpiresAtMS:
+			// A young one is about to be marked by its gateway. An old one waits for the scanner, maybe through an outage.
+			age := time.Duration(in.NowMS-r.ReservedAtMS) * time.Millisecond
+			h.undecided.searchIn(in.Member.ID, min(age, in.Policy.Settle))
 		case !resends:
 			h.undecided.endSearch(in.Member.ID)
 		case in.NowMS < atMS:
@@ -54,7 +59,8 @@ func (h *Hints) worthSearching(inputs []reservation.Input) (due []reservation.In
 	return due
 }
 
-// findAbsent returns the reservations whose message is absent. One that is UNKNOWN is tried again later.
+// findAbsent returns the reservations whose message is absent. It ends the search for one that was found or deleted,
+// so only an unreadable one is tried again.
 func (h *Hints) findAbsent(ctx context.Context, inputs []reservation.Input) (absent []reservation.Input) {
 	h.actor().search(ctx, inputs)
 
@@ -86,7 +92,7 @@ func (h *Hints) decideAbsent(ctx context.Context, absent []reservation.Input, ta
 		if walkResends(in) {
 			h.undecided.endSearch(in.Member.ID)
 		} else if in.Orders.State == reservation.OrderNone {
-			in.NowMS = before.NowMS // the absence was true then
+			in.NowMS = before.NowMS // the search says nothing about a send since then
 			lost = append(lost, in)
 		}
 	}
@@ -95,7 +101,7 @@ func (h *Hints) decideAbsent(ctx context.Context, absent []reservation.Input, ta
 }
 
 // walkResends reports whether an absent message is now the walk's, so that the two feeds do not both send it.
-// Where probes decide, the walk finds no message absent.
+// The walk does not search for the messages of POP consumers, whose evidence asks for a probe. Those stay the hints'.
 func walkResends(in reservation.Input) bool {
 	atMS, resends := in.EarlyResendMS(in.Policy.WalkDelay())
 	return resends && atMS <= in.NowMS && in.Messages.Probing == reservation.NoProbe

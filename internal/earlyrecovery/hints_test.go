@@ -154,6 +154,67 @@ func TestASKUSlowsDownOnlyOnceAllNextBuyersAreRefused(t *testing.T) {
 	}
 }
 
+func TestABuyerWhoIsRefusedAgainDoesNotSlowASKUDown(t *testing.T) {
+	inShop(t, func(s *shop) {
+		ann := s.refuse(s.reserve("x"))
+		s.run(1)
+
+		for range 5 {
+			click := s.refuse(s.reserve("x"))
+			click.Reservation.UserID = ann.ID
+			s.run(1)
+			s.want(released, click)
+		}
+
+		bob := s.refuse(s.reserve("x"))
+		s.run(5)
+		s.want(enqueued, bob)
+	})
+}
+
+func TestAPreventedAttemptDoesNotDelayTheNext(t *testing.T) {
+	for _, obstacle := range []string{held, observing, worker.JobEarlyRecovery, worker.JobFencer, worker.JobCompensator} {
+		for seconds := 1; seconds < 28; seconds += 4 {
+			inShop(t, func(s *shop) {
+				s.obstacle = obstacle
+				winner := s.order(s.reserve("x"))
+				loser := s.refuse(s.reserve("x"))
+				lost := s.reserve("x")
+				lost.message.State = reservation.MessageAbsent
+
+				s.run(seconds)
+				s.want(enqueued, loser)
+
+				s.obstacle = ""
+				s.run(1)
+				s.want(ordered, winner)
+				s.want(released, loser)
+
+				if len(lost.resentAfter) != 1 {
+					s.t.Errorf("%s for %d s: resent after %v", obstacle, seconds, lost.resentAfter)
+				}
+			})
+		}
+	}
+}
+
+func TestAMessageThatItsGatewayMarksLateIsResentOnTime(t *testing.T) {
+	inShop(t, func(s *shop) {
+		b := s.reserve("x")
+		b.Reservation.Status = reservation.StatusReserved
+		b.message.State = reservation.MessageAbsent
+		s.run(1)
+
+		b.Reservation.Status = enqueued
+		b.Reservation.UpdatedAtMS = time.Now().UnixMilli()
+		s.run(2)
+
+		if len(b.resentAfter) != 1 {
+			s.t.Errorf("resent after %v", b.resentAfter)
+		}
+	})
+}
+
 func TestRefusalsAmongOrdersStayFast(t *testing.T) {
 	inShop(t, func(s *shop) {
 		for range 10 {
@@ -166,7 +227,7 @@ func TestRefusalsAmongOrdersStayFast(t *testing.T) {
 }
 
 func TestOnlyAnAbsentMessageIsResentAndOnlyOnce(t *testing.T) {
-	settle := reservation.DefaultPolicy().Settle
+	const settle = 2 * time.Second
 
 	for _, count := range []int{1, 900} {
 		for message, want := range map[reservation.MessageEvidence]int{

@@ -37,13 +37,13 @@ type listing struct {
 	unread map[reservation.Scope]bool
 }
 
-// Skips is part of [worker.Skipper].
+// Skips is part of [worker.Skipper]. It collects every id, and skips its hash.
 func (l *listing) Skips(member reservation.Ref) bool {
 	l.refs = append(l.refs, member)
 	return true
 }
 
-// next takes the number of ids that are known so far.
+// next lists the new ids, or all if a full listing is due. The number of known ids sets how often that is.
 func (l *indexLister) next(ctx context.Context, pager worker.Pager, occupied map[reservation.Scope]error, known int, tally *worker.Tally) listing {
 	found := listing{
 		nowMS: map[reservation.Scope]int64{}, unread: map[reservation.Scope]bool{},

@@ -28,6 +28,7 @@ type shop struct {
 	claimed []*buyer
 	group   worker.Group
 
+	obstacle    string // held, observing, or the name of a paused job
 	postgresErr error
 	load        struct{ ids, hashes, records, searched, offsets int }
 }
@@ -41,6 +42,11 @@ type buyer struct {
 	resentAfter  []time.Duration
 }
 
+const (
+	held      = "held"
+	observing = "observing"
+)
+
 var errDown = errors.New("the server is down")
 
 func inShop(t *testing.T, test func(s *shop)) {
@@ -48,9 +54,10 @@ func inShop(t *testing.T, test func(s *shop)) {
 
 	synctest.Test(t, func(t *testing.T) {
 		s := &shop{t: t, ttl: 15 * time.Minute, buyers: map[string]*buyer{}, indexes: map[reservation.Scope][]*buyer{}}
+		actor := &worker.Actor{Effects: s, Observe: func(context.Context) bool { return s.obstacle == observing }}
 		walk := &earlyrecovery.Walk{
-			Worker:  worker.Worker{Actor: &worker.Actor{Effects: s}, Scopes: s, Policy: reservation.DefaultPolicy, Limits: worker.Limits{Batch: 1000}},
-			Paused:  func(context.Context, string) bool { return false },
+			Worker:  worker.Worker{Actor: actor, Scopes: s, Policy: reservation.DefaultPolicy, Limits: worker.Limits{Batch: 1000}},
+			Paused:  func(_ context.Context, job string) bool { return s.obstacle == job },
 			Settler: s, Sender: s, Consumers: s,
 		}
 		s.hints = earlyrecovery.NewHints(earlyrecovery.Deps{Walk: walk, Scopes: s, Redis: s, Postgres: s, Messages: s, Every: time.Second})
@@ -140,10 +147,18 @@ func (s *shop) decide(id string, status reservation.Status) {
 	s.indexes[b.Scope] = slices.DeleteFunc(s.indexes[b.Scope], func(other *buyer) bool { return other == b })
 }
 
-func (*shop) Held(context.Context) (map[reservation.Scope]bool, error) { return nil, nil }
-func (*shop) ServerTime(context.Context) (time.Time, error)            { return time.Now(), nil }
-func (*shop) GroupOf(string) int                                       { return 0 }
-func (*shop) Refusals(string) int64                                    { return 0 }
+func (s *shop) Held(context.Context) (map[reservation.Scope]bool, error) {
+	scopes := map[reservation.Scope]bool{}
+	for scope := range s.indexes {
+		scopes[scope] = s.obstacle == held
+	}
+
+	return scopes, nil
+}
+
+func (*shop) ServerTime(context.Context) (time.Time, error) { return time.Now(), nil }
+func (*shop) GroupOf(string) int                            { return 0 }
+func (*shop) Refusals(string) int64                         { return 0 }
 
 func (*shop) Check(_ context.Context, scopes []reservation.Scope) (worker.Workable, error) {
 	return worker.Workable{Scopes: scopes}, nil

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// undecided joins the two hints by reservation id, so a claim need not name its bucket. It is safe for concurrent use.
+// undecided joins the listed ids and the new claims by reservation id, so a claim need not name its bucket. It is safe for concurrent use.
 type undecided struct {
 	mu      sync.Mutex
 	members map[string]*member
@@ -52,9 +52,9 @@ const (
 )
 
 // attempt schedules the next attempt in advance, so that no failure needs handling.
-func (r *retry) attempt(now time.Time) {
+func (r *retry) attempt() {
 	r.pause = min(cmp.Or(2*r.pause, firstRetryPause), maxRetryPause)
-	r.notBefore = now.Add(r.pause)
+	r.notBefore = time.Now().Add(r.pause)
 }
 
 func (u *undecided) count() int {
@@ -143,8 +143,8 @@ func (u *undecided) finish(refs []reservation.Ref) {
 	}
 }
 
-// takeAnswered returns the reservations with such a claim that are due for an attempt, oldest first.
-func (u *undecided) takeAnswered(outcome reservation.Outcome, except map[sku]bool) []reservation.Ref {
+// dueAnswered returns the reservations with such a claim that are due for an attempt, oldest first.
+func (u *undecided) dueAnswered(outcome reservation.Outcome, except map[sku]bool) []reservation.Ref {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 
@@ -155,7 +155,6 @@ func (u *undecided) takeAnswered(outcome reservation.Outcome, except map[sku]boo
 	for id, c := range u.claims {
 		m := u.members[id]
 		if m != nil && c.outcome == outcome && !now.Before(c.notBefore) && !except[skuOf(m.Scope)] {
-			c.attempt(now)
 			due = append(due, m)
 		}
 	}
@@ -231,9 +230,9 @@ func (u *undecided) unanswered(minAge time.Duration) map[string]*waiting {
 	return all
 }
 
-// takeUnanswered returns up to limit reservations that are due for a search, and were listed before their activity's
-// time. It prefers the youngest, because the walk has the others.
-func (u *undecided) takeUnanswered(minAge time.Duration, beforeMS map[string]int64, limit int) []reservation.Ref {
+// dueUnanswered returns the reservations that are due for a search, and were listed before their activity's entry in
+// beforeMS, oldest first. An activity without an entry has none.
+func (u *undecided) dueUnanswered(minAge time.Duration, beforeMS map[string]int64) []reservation.Ref {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 
@@ -247,12 +246,31 @@ func (u *undecided) takeUnanswered(minAge time.Duration, beforeMS map[string]int
 		}
 	}
 
-	refs := oldestFirst(due)[max(len(due)-limit, 0):]
-	for _, ref := range refs {
-		u.members[ref.ID].attempt(now)
-	}
+	return oldestFirst(due)
+}
 
-	return refs
+// attemptAnswers counts an attempt to record each reservation's answer.
+func (u *undecided) attemptAnswers(refs []reservation.Ref) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	for _, ref := range refs {
+		if c := u.claims[ref.ID]; c != nil {
+			c.attempt()
+		}
+	}
+}
+
+// attemptSearches counts an attempt to find each reservation's message.
+func (u *undecided) attemptSearches(refs []reservation.Ref) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	for _, ref := range refs {
+		if m := u.members[ref.ID]; m != nil {
+			m.attempt()
+		}
+	}
 }
 
 // searchIn sets the pause before the next search for a message.

@@ -18,15 +18,16 @@ func CountedFrom(p reservation.Policy) time.Duration {
 	return min(cmp.Or(p.FirstLook, usualWait), usualWait)
 }
 
-// Beside the causes of [worker.Wait], a message may have reached the consumer. Then its buyer does not count as waiting.
+// Besides the causes of [worker.Wait], a message may have reached the consumer. Then its buyer does not count as waiting.
 const (
-	declined  = "declined"
-	delivered = "delivered"
+	declined  = "declined"  // the consumer has acknowledged it, and has written no claim
+	delivered = "delivered" // a POP consumer has received it, and its offsets do not show whether it has finished
 )
 
 // buyer is what a reservation without a claim waits for.
 type buyer struct {
-	cause, why string
+	cause      string
+	why        string // of [worker.WaitUnknown]: the cause of the evidence
 	group      int
 	waited     time.Duration
 	left       time.Duration // until the reservation expires
@@ -35,13 +36,18 @@ type buyer struct {
 
 	// The result of a search holds until untilMS, and only while the message is not sent again.
 	untilMS, attemptMS int64
-	passed             int64 // the group's offsets at that search
+	passed             int64 // the sum of the group's offsets at that search
+	resendMS           int64 // when the early resend needs another search; 0: never
 }
 
 func (b buyer) waits() bool { return b.cause != declined && b.cause != delivered }
 
 // note records a buyer for the round's result.
 func (r *round) note(in *reservation.Input, b buyer) {
+	if in.Member.Reservation.Repeated() { // wherever its copy is: see [worker.UnansweredOf]
+		b.cause = declined
+	}
+
 	b.waited = time.Duration(in.NowMS-in.Member.Reservation.ReservedAtMS) * time.Millisecond
 	b.stuck = in.Stuck()
 	b.left = time.Duration(in.Member.Reservation.ExpiresAtMS-in.NowMS) * time.Millisecond
@@ -62,19 +68,18 @@ func (r *round) explain(ctx context.Context, in *reservation.Input) (_ buyer, ex
 		return buyer{cause: worker.WaitUnsent}, true
 	}
 
+	if res.Repeated() && !in.EarlySendBlocked {
+		return buyer{cause: declined}, true
+	}
+
 	before := r.buyers[refOf(in)]
-	holds := in.NowMS < before.untilMS && before.attemptMS == res.LastAttemptMS()
-	if holds && !before.waits() {
+
+	valid := r.stillValid(before, in)
+	if valid && !before.waits() {
 		return before, true
 	}
 
-	if !r.asked {
-		r.groups.refresh(ctx, r.Consumers, 0)
-		r.asked = true
-	}
-
-	i, g := r.groups.of(r.Consumers, in.Member.Scope.ActivityID)
-	switch {
+	switch i, g := r.group(ctx, in.Member.Scope.ActivityID); {
 	case g.Unread != "":
 		return buyer{cause: worker.WaitUnknown, why: g.Unread}, true
 	case r.queued(in, i, g):
@@ -82,12 +87,30 @@ func (r *round) explain(ctx context.Context, in *reservation.Input) (_ buyer, ex
 	case g.Opaque:
 		return buyer{cause: delivered}, true
 	default:
-		return before, holds && (before.cause != worker.WaitQueued || (i >= 0 && before.passed == g.Passed))
+		mayHaveLeftQueue := before.cause == worker.WaitQueued && (i < 0 || before.passed != g.Passed)
+		return before, valid && !mayHaveLeftQueue
 	}
 }
 
-// queued reports whether the group's offsets alone put the message into its backlog. Without a position, a message
-// is presumed to be there if it was sent no earlier than the oldest one that waits.
+// group returns an activity's consumer group and its place. A round reads the offsets once, when it first needs them.
+func (r *round) group(ctx context.Context, activityID string) (int, worker.Group) {
+	if !r.asked {
+		r.groups.refresh(ctx, r.Consumers, 0)
+		r.asked = true
+	}
+
+	return r.groups.of(r.Consumers, activityID)
+}
+
+// stillValid reports whether the result of an earlier search is still good enough.
+func (r *round) stillValid(b buyer, in *reservation.Input) bool {
+	resendDue := b.resendMS > 0 && in.NowMS >= b.resendMS && !r.onlyMeasures(in.Member.Scope)
+	return in.NowMS < b.untilMS && b.attemptMS == in.Member.Reservation.LastAttemptMS() && !resendDue
+}
+
+// queued reports whether the group's offsets alone put the message into its backlog. Without an mq_position, a
+// message is presumed to be there unless it had settled before the oldest waiting one was stored. Such presumptions are
+// counted for [groupWatch.doubt].
 func (r *round) queued(in *reservation.Input, i int, g worker.Group) bool {
 	if g.Lag == 0 {
 		return false
@@ -132,8 +155,11 @@ func (r *round) searched(in *reservation.Input) buyer {
 		b.why = cmp.Or(in.Messages.Cause, "messages_not_read")
 	}
 
-	if _, atMS, ok := reservation.PlanEarly(*in, p.WalkDelay()); ok && in.NowMS < atMS { // the resend needs fresh evidence
-		b.untilMS = min(b.untilMS, atMS)
+	switch _, atMS, resends := reservation.PlanEarly(*in, p.WalkDelay()); {
+	case resends && in.NowMS < atMS:
+		b.resendMS = atMS
+	case resends: // it is made now, unless a hold or a sanity check prevents that
+		b.resendMS = in.NowMS + p.Recheck.Milliseconds()
 	}
 
 	if settledMS := b.attemptMS + p.Settle.Milliseconds(); in.NowMS < settledMS { // a copy may still be on its way

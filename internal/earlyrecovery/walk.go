@@ -18,7 +18,7 @@ type BlockedSends interface {
 // Walk reads all undecided reservations, expired or not. It feeds them to the actor, and finds out what their buyers
 // wait for. The only task that it stores is order_missing. Passes must not overlap.
 //
-// It is released as fencer.FirstLook, so its exported names are public.
+// Package fencer publishes it as FirstLook, so its exported names are public.
 type Walk struct {
 	worker.Worker
 
@@ -43,7 +43,7 @@ func (w *Walk) newActor() actor {
 	}
 }
 
-// Pass makes one walk, or two if the first has wrongly presumed messages to be in a backlog.
+// Pass makes one walk. It makes a second if more messages seemed queued than a group's backlog holds, and then searches for them.
 func (w *Walk) Pass(ctx context.Context) (Seen, *worker.Tally) {
 	tally := worker.NewTally()
 
@@ -77,9 +77,9 @@ type round struct {
 	presumed map[int]int64 // by group: messages that count as queued only for their age
 	asked    bool          // the groups were read
 	complete bool          // every reservation was seen
-	measures func() bool   // the round changes nothing in any scope
+	measures func() bool   // whether the mode or a setting lets the round only measure
 	missing  *worker.Tally // the tasks for orders that have disappeared
-	done     *worker.Tally // the effects, apart from the reads: a failed effect hides no buyer
+	done     *worker.Tally // the actions; it is separate, so that a failed one does not make the round incomplete
 }
 
 func (w *Walk) walk(ctx context.Context, in worker.Workable, tally *worker.Tally) *round {
@@ -120,7 +120,7 @@ func (w *Walk) walk(ctx context.Context, in worker.Workable, tally *worker.Tally
 	return r
 }
 
-// Skips is part of [worker.Skipper]. A round that may act reads an answered reservation again, to take it off the index.
+// Skips is part of [worker.Skipper]. It skips a reservation that is known to be answered, unless the round may act on it.
 func (r *round) Skips(member reservation.Ref) bool {
 	return r.answered.meet(member) && r.onlyMeasures(member.Scope)
 }
@@ -128,14 +128,14 @@ func (r *round) Skips(member reservation.Ref) bool {
 func (r *round) onlyMeasures(scope reservation.Scope) bool { return r.readOnly[scope] || r.measures() }
 
 // handle acts on the pages' answers first, so that their releases do not wait for the search. It searches only for the
-// messages that neither the offsets nor an earlier search explain. Only those get evidence, so nothing is sent on an
-// old finding.
+// messages that neither the offsets nor an earlier search explain. Only a fresh search gives the actor evidence, so
+// nothing is sent on an old finding.
 func (r *round) handle(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
 	inputs := r.counted(pages)
 	r.actor.readOrders(ctx, inputs, tally)
 
 	unanswered, others := worker.Split(inputs, func(in *reservation.Input) bool { return in.Orders.State == reservation.OrderNone })
-	r.feed(ctx, others)
+	r.submit(ctx, others)
 
 	var sought []reservation.Input
 
@@ -156,7 +156,7 @@ func (r *round) handle(ctx context.Context, pages []reservation.Page, tally *wor
 		}
 	}
 
-	r.feed(ctx, sought)
+	r.submit(ctx, sought)
 }
 
 // counted returns the reservations that await an answer, from the age of [CountedFrom].
@@ -165,7 +165,8 @@ func (r *round) counted(pages []reservation.Page) []reservation.Input {
 		return awaitsAnswer(in) && in.NowMS >= in.Member.Reservation.ReservedAtMS+CountedFrom(in.Policy).Milliseconds()
 	})
 
-	// Only the walk repeats a send that no broker took. Each attempt counts as a lost message, so the hints would raise that alert.
+	// Only the walk repeats a send that no broker took. Each attempt counts towards the alert SeckillLostMessages,
+	// which retries every second would trigger.
 	if sends, ok := r.Sender.(BlockedSends); ok {
 		for i := range inputs {
 			inputs[i].EarlySendBlocked = sends.EarlySendBlocked(inputs[i].Member.ID)
@@ -175,9 +176,9 @@ func (r *round) counted(pages []reservation.Page) []reservation.Input {
 	return inputs
 }
 
-// feed hands reservations with their evidence to the actor. It remembers the answered ones that must stay as they are,
+// submit hands reservations with their evidence to the actor. It remembers the answered ones that must stay as they are,
 // and reports those whose order has disappeared.
-func (r *round) feed(ctx context.Context, inputs []reservation.Input) {
+func (r *round) submit(ctx context.Context, inputs []reservation.Input) {
 	for i := range inputs {
 		in := &inputs[i]
 		scope := in.Member.Scope

@@ -8,14 +8,14 @@ import (
 )
 
 // answered remembers reservations that have an order or a rejection, and that stay in the index because the walk may
-// not change them. Beside an unchanged consumer those are nearly all, so each is kept as a fingerprint of 64 bits.
-// The zero value is ready.
+// not change them. In observe mode, with a consumer that does not mark Redis, that is nearly every reservation.
+// So each is kept as a fingerprint of 64 bits. The zero value is ready.
 type answered struct {
 	metIn map[uint64]int32 // the walk that last met it
 	walk  int32
 }
 
-// keptForWalks bounds the memory while no walk gets through, as beside a scope that cannot be read.
+// keptForWalks bounds the memory while no walk gets through, as when a scope cannot be read.
 const keptForWalks = 100
 
 var fingerprintSeed = maphash.MakeSeed()
@@ -39,7 +39,7 @@ func (a *answered) meet(ref reservation.Ref) bool {
 	return known
 }
 
-// endWalk forgets those that have left the index. A walk that ran out of time keeps its work, so the next gets further.
+// endWalk forgets those that have left the index. A walk that ran out of time forgets none, so the next skips them and gets further.
 func (a *answered) endWalk(complete bool) {
 	maps.DeleteFunc(a.metIn, func(_ uint64, met int32) bool { return (complete && met != a.walk) || a.walk-met >= keptForWalks })
 	a.walk++

@@ -24,6 +24,11 @@ func (c Case) Releases() bool {
 	return c.Action.Verb == reservation.VerbRelease || c.Action.Verb == reservation.VerbCompensate
 }
 
+// Repeats reports whether the decision is the early resend of a message that was consumed without a claim.
+func (c Case) Repeats() bool {
+	return c.Action.Verb == reservation.VerbResend && c.Action.Cause == CauseConsumed
+}
+
 // Effects are the script calls of the decision.
 func (c Case) Effects() []reservation.Effect {
 	return c.Action.Effects(c.Input.Member, c.Index, c.Input.Orders)

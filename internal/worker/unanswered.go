@@ -6,7 +6,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// CauseConsumed is the cause of a release by row 14: the message is consumed, and there is no claim.
+// CauseConsumed is the cause of a release by row 14, and of the early resend before it: the message is consumed, and there is no claim.
 const CauseConsumed = "consumed_without_claim"
 
 // SilentAfter allows for a consumer that acknowledges a message before it commits the order.
@@ -29,16 +29,23 @@ type Unanswered struct {
 // Silent reports whether the consumer has taken the message and should have answered by now.
 func (u Unanswered) Silent() bool { return u.Consumed && u.Overdue }
 
-// UnansweredOf describes an input that has no claim.
+// UnansweredOf describes an input that has no claim. Once a consumed message has been repeated, it counts as consumed
+// wherever its copy is, so that the repeat hides no faulty consumer.
 func UnansweredOf(in *reservation.Input) Unanswered {
 	r := &in.Member.Reservation
-	age := time.Duration(in.NowMS-r.LastAttemptMS()) * time.Millisecond
+	age := time.Duration(in.NowMS-r.AwaitedSinceMS()) * time.Millisecond
+
+	messages := in.Messages
+	if r.Repeated() {
+		messages = reservation.MessageEvidence{State: reservation.MessageConsumed}
+	}
+
 	return Unanswered{
-		ID: in.Member.ID, ReservedAtMS: r.ReservedAtMS, SentAtMS: r.LastAttemptMS(), ExpiresAtMS: r.ExpiresAtMS, SeenAtMS: in.NowMS,
-		Consumed: in.Messages.State == reservation.MessageConsumed,
-		Queued:   in.Messages.State == reservation.MessagePending,
-		Unread:   in.Messages.Unread(),
+		ID: in.Member.ID, ReservedAtMS: r.ReservedAtMS, SentAtMS: r.AwaitedSinceMS(), ExpiresAtMS: r.ExpiresAtMS, SeenAtMS: in.NowMS,
+		Consumed: messages.State == reservation.MessageConsumed,
+		Queued:   messages.State == reservation.MessagePending,
+		Unread:   messages.Unread(),
 		Resent:   r.SendCount > 0,
-		Overdue:  age > SilentAfter || in.NowMS >= r.ExpiresAtMS && age >= in.Policy.Settle,
+		Overdue:  age > SilentAfter || (in.NowMS >= r.ExpiresAtMS && age >= in.Policy.Settle),
 	}
 }

@@ -19,3 +19,22 @@ func TestSilentAfterAMinuteOrWhenItsReleaseIsDue(t *testing.T) {
 		}
 	}
 }
+
+func TestARepeatHidesNoSilence(t *testing.T) {
+	for _, state := range []reservation.MessageState{reservation.MessagePending, reservation.MessageRetrying, reservation.MessageUnknown, reservation.MessageConsumed} {
+		in := reservation.Input{NowMS: 61_001, Policy: reservation.DefaultPolicy(), Messages: reservation.MessageEvidence{State: state}}
+		in.Member.Reservation = reservation.Reservation{
+			Status: reservation.StatusEnqueued, UpdatedAtMS: 1000, LastSentAtMS: 31_000, RepeatedAtMS: 31_000, ExpiresAtMS: 900_000,
+		}
+
+		if u := UnansweredOf(&in); !u.Silent() || u.Queued || u.Unread || u.SentAtMS != 1000 {
+			t.Errorf("with its copy %s: %+v", state, u)
+		}
+
+		in.Member.Reservation.LastSentAtMS = 61_000
+
+		if UnansweredOf(&in).Silent() {
+			t.Errorf("with its copy %s, it is silent just after an operator's resend", state)
+		}
+	}
+}

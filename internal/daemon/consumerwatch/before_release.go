@@ -58,7 +58,7 @@ func (d *Detector) markApproved(ctx context.Context, cases []worker.Case) error 
 	}
 	approvals, err := d.Postgres.Tasks.ApprovedReleases(ctx, ids)
 	for i, id := range ids {
-		cases[i].BeyondLimit = approvals.Cover(id, cases[i].Input.Member.Reservation.LastAttemptMS())
+		cases[i].BeyondLimit = approvals.Cover(id, cases[i].Input.Member.Reservation.AwaitedSinceMS())
 	}
 	return err
 }

@@ -64,7 +64,7 @@ func (i *Inspector) readGate(ctx context.Context, e *Explanation) {
 		return
 	}
 	if approvals, err := i.Stores.Postgres.Tasks.ApprovedReleases(ctx, []string{e.ID}); err == nil {
-		e.gate.approved = approvals.Cover(e.ID, e.Input.Member.Reservation.LastAttemptMS())
+		e.gate.approved = approvals.Cover(e.ID, e.Input.Member.Reservation.AwaitedSinceMS())
 	}
 	if records, err := i.Stores.Postgres.ReadAuthorityRecords(ctx, i.Stores.Redis, []reservation.Scope{e.Scope}); err == nil {
 		e.gate.neverFenced, e.gate.authorityErr = records.Readings[0].NeverFenced(), records.Err()

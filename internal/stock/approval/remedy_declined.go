@@ -78,7 +78,7 @@ func (a *Approver) idsBySendTime(ctx context.Context, plan *Plan) ([]string, err
 	listing := search{approver: a, plan: plan, narrow: membersWhere(func(m reservation.Member, nowMS int64) bool {
 		if expired(m, nowMS) || (readable(m) && !m.Reservation.Status.Unsent()) {
 			ids = append(ids, m.ID)
-			sentAtMS[m.ID] = m.Reservation.LastAttemptMS()
+			sentAtMS[m.ID] = m.Reservation.AwaitedSinceMS()
 		}
 		return false // only collect the ids, so that the walk reads no evidence
 	})}
@@ -96,7 +96,7 @@ func (a *Approver) readApprovals(ctx context.Context, _ pgstore.Task, _ reservat
 	}
 	approvals, err := a.postgres.Tasks.ApprovedReleases(ctx, ids)
 	for i, id := range ids {
-		subjects[i].approved = approvals.Cover(id, subjects[i].Reservation.LastAttemptMS())
+		subjects[i].approved = approvals.Cover(id, subjects[i].Reservation.AwaitedSinceMS())
 	}
 	return err
 }
@@ -109,18 +109,23 @@ func (s subject) unanswered() bool {
 
 // awaitsDecision reports whether the consumer has taken the message without answering it.
 func (s subject) awaitsDecision() bool {
-	return s.unanswered() && s.messages.State == reservation.MessageConsumed
+	return s.unanswered() && (s.messages.State == reservation.MessageConsumed || s.repeatOnItsWay())
 }
 
-// inFlight reports whether an unanswered reservation's message may still reach the consumer.
-func (s subject) inFlight() bool {
-	return s.unanswered() && !s.messages.Unread() &&
-		!slices.Contains([]reservation.MessageState{reservation.MessageConsumed, reservation.MessageAbsent, reservation.MessageDead}, s.messages.State)
+// inFlight reports whether an unanswered reservation's message may still reach the consumer, and is not silent.
+func (s subject) inFlight() bool { return s.unanswered() && s.onItsWay() && !s.Reservation.Repeated() }
+
+// repeatOnItsWay reports whether the message was consumed, and the copy of its early resend may still reach the consumer.
+func (s subject) repeatOnItsWay() bool { return s.Reservation.Repeated() && s.onItsWay() }
+
+func (s subject) onItsWay() bool {
+	arrived := []reservation.MessageState{reservation.MessageConsumed, reservation.MessageAbsent, reservation.MessageDead}
+	return !s.messages.Unread() && !slices.Contains(arrived, s.messages.State)
 }
 
 // releaseDue is false while the buyer may still get an order.
 func (s subject) releaseDue() bool {
-	return expired(s.Member, s.nowMS) || s.Reservation.Status == reservation.StatusRejected
+	return (expired(s.Member, s.nowMS) && !s.repeatOnItsWay()) || s.Reservation.Status == reservation.StatusRejected
 }
 
 // declined proposes a release or a resend for a reservation that the consumer has acknowledged without an order. It also
@@ -136,6 +141,8 @@ func (a *Approver) declined(s subject) (Action, texts.Text) {
 		return a.resendable(s)
 	case s.approved && !s.releaseDue():
 		return None, texts.Say("approval.at_expiry")
+	case a.chosen != Resend && s.unanswered() && s.repeatOnItsWay(): // the halt counts it, so the decision must cover it
+		return Release, texts.Text{}
 	case a.chosen == Resend, action.Verb != reservation.VerbRelease || !consumed:
 		return s.notNeeded(reservation.Decide(a.input(s)))
 	default:

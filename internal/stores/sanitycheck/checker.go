@@ -64,7 +64,7 @@ type check struct {
 var all = []check{
 	{cause: reservation.CauseNoOrdersHere, restsOn: believesNoOrder, run: (*Checker).checkOrders, passLasts: 20},
 	{cause: reservation.CauseOrdersUnclaimed, restsOn: (*worker.Case).Releases, run: (*Checker).checkClaims, passLasts: 2, everywhere: true},
-	{cause: reservation.CauseMessageDiffers, restsOn: believesDeclined, run: (*Checker).compareMessages, passLasts: 20},
+	{cause: reservation.CauseMessageDiffers, restsOn: believesSameMessage, run: (*Checker).compareMessages, passLasts: 20},
 	{cause: reservation.CauseNoMessagesHere, restsOn: believesNoMessage, run: (*Checker).checkMessages, passLasts: 20},
 }
 
@@ -78,8 +78,10 @@ func believesNoMessage(c *worker.Case) bool {
 	return believesNoOrder(c) && (m.State == reservation.MessageAbsent || m.Deleted() || m.Senders.OnlyDaemon() || m.Probing != reservation.NoProbe)
 }
 
-func believesDeclined(c *worker.Case) bool {
-	return c.Action.Verb == reservation.VerbRelease && c.Input.Messages.Senders.OnlyDaemon()
+// believesSameMessage also holds a repeat, because a copy that the consumer cannot read would turn a declined buyer into
+// a dead letter.
+func believesSameMessage(c *worker.Case) bool {
+	return c.Repeats() || (c.Action.Verb == reservation.VerbRelease && c.Input.Messages.Senders.OnlyDaemon())
 }
 
 // Result is how a sanity check ended.

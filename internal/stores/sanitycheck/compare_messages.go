@@ -14,7 +14,8 @@ import (
 )
 
 // compareMessages guards "the consumer has declined a message that only the daemon sent": it could have read it.
-// Either ours looks like one of the gateway's, or one of ours has led to a claim.
+// Either ours looks like one of the gateway's, or one of ours has led to a claim. It also guards the early resend of a
+// consumed message.
 func (c *Checker) compareMessages(ctx context.Context, v reservation.VersionID) (Finding, error) {
 	pairs, err := c.anyGatewayMessages(ctx, v)
 	if err != nil || len(pairs) == 0 {

@@ -1,0 +1,89 @@
+package daemon_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stock/approval"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// wantSends checks how often the daemon has sent each message.
+func (s *silentShop) wantSends(want string, ids ...string) {
+	s.t.Helper()
+
+	for _, id := range ids {
+		if h := s.hash(id); h["send_count"] != want || h["resend_count"] != "" {
+			s.t.Fatalf("want %q sends: %v", want, h)
+		}
+	}
+}
+
+func TestAConsumedMessageWithoutAClaimIsSentOnceMore(t *testing.T) {
+	t.Parallel()
+
+	s := newSilentShop(t, 5)
+	skipped := s.enqueued(40 * time.Second)
+	declined := s.enqueued(40 * time.Second)
+	inWork := s.enqueued(-time.Hour / 2)
+
+	s.wantAfterPass(0, 0)
+	s.wantSends("1", skipped, declined)
+
+	s.mustOrder(skipped)
+	s.states.Clear()
+	s.restart()
+	s.wantAfterPass(0, 0)
+	s.wantSends("1", declined)
+	s.wantSends("", inWork)
+
+	s.expireNow([]string{declined})
+	s.eventually(patience, func() error {
+		s.step(daemon.JobFencer)
+		return s.is(reservation.StatusReleased, declined)
+	})
+
+	if err := s.is(reservation.StatusOrderCreated, skipped); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAConsumedMessageIsSentOnceAPauseEnds(t *testing.T) {
+	t.Parallel()
+
+	s := newSilentShop(t, 5)
+	id := s.enqueued(40 * time.Second)
+
+	s.exec(`INSERT INTO seckill.job (name, paused, paused_by) VALUES ('fencer', true, 'ann') ON CONFLICT (name) DO UPDATE SET paused = true, paused_by = 'ann'`)
+	s.step(daemon.JobEarlyRecovery)
+	s.wantSends("", id)
+
+	s.exec(`DELETE FROM seckill.job`)
+	stacktest.Await(t, "the early resend", func() bool {
+		s.step(daemon.JobEarlyRecovery)
+		return s.hash(id)["send_count"] == "1"
+	})
+}
+
+func TestAQueuedRepeatHidesNoFaultyConsumer(t *testing.T) {
+	t.Parallel()
+
+	s := newSilentShop(t, 5)
+	ids := s.sentAgo(5, 40*time.Second)
+	s.step(daemon.JobEarlyRecovery)
+	s.wantSends("1", ids...)
+
+	for _, id := range ids { // the minute passes, and the copies stay queued
+		sentMS := time.Now().Add(-2 * time.Minute).UnixMilli()
+		s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "reserved_at_ms", sentMS, "updated_at_ms", sentMS)
+	}
+
+	s.restart()
+	s.wantAfterPass(1, 0)
+
+	s.expireNow(ids[:1])
+	s.decideTogether(approval.Release)
+	s.wantAfterPass(0, 0) // one decision covers them, and a queued copy still gets its chance
+}
