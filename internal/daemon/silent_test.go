@@ -56,7 +56,7 @@ func (s *silentShop) restart() {
 func (s *silentShop) Send(_ context.Context, all []reservation.Reservation) (results []reservation.SendResult) {
 	for _, r := range all {
 		s.messageIs(reservation.MessagePending, r.ID)
-		results = append(results, reservation.SendResult{Outcome: reservation.SendStored})
+		results = append(results, reservation.SendResult{Outcome: reservation.SendStored, Position: "broker,0,1,id"})
 	}
 	return results
 }

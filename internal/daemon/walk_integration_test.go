@@ -91,8 +91,8 @@ func TestTheWalkMendsWhatNeedsNoFence(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if h := s.hash(lost); h["send_count"] != "1" || h["resend_count"] != "" || s.messages() != 4 {
-		t.Errorf("%d messages, and the lost one has %v; want one more, which is no resend", s.messages(), h)
+	if h := s.hash(lost); h["send_count"] != "1" || h["resend_count"] != "" || s.messages() != 5 {
+		t.Errorf("%d messages, and the lost one has %v; want an early resend of that and of the declined one", s.messages(), h)
 	}
 	if scores() != before || s.fences() != 0 || len(s.tasks()) != 0 {
 		t.Errorf("scores %s, before %s; %d fences; tasks %v", scores(), before, s.fences(), s.tasks())
@@ -166,8 +166,8 @@ func TestBuyersWaitUntilTheConsumerHasPassedTheirMessages(t *testing.T) {
 
 	s.config.RocketMQ.ConsumerProtocol = config.ProtocolPop
 	s.enqueued(time.Minute)
-	s.checksUntil(s.open(), map[string]int{"delivered": 5})
-	if n := s.messages(); n != 5 {
+	s.checksUntil(s.open(), map[string]int{"declined": 4, "delivered": 1})
+	if n := s.messages(); n != 5+4 { // the declined ones were repeated before
 		t.Errorf("%d messages: one was sent early under POP", n)
 	}
 }

@@ -30,6 +30,27 @@
   package: reservation
   test: TestDecideEarly
 
+- name: let the early resend of a consumed message restart the silent minute
+  file: reservation/early.go
+  find: r.LastSentAtMS = 0
+  replace: r.RepeatedAtMS = 0
+  package: internal/worker
+  test: TestARepeatHidesNoSilence
+
+- name: count one buyer's second click towards the brake
+  file: internal/earlyrecovery/brake.go
+  find: s.refusedUsers[m.Reservation.UserID] = true
+  replace: s.refusedUsers[m.Reservation.UserID] = false
+  package: internal/earlyrecovery
+  test: TestABuyerWhoIsRefusedAgainDoesNotSlowASKUDown
+
+- name: forget that a click was queued
+  file: internal/gateway/buy_progress.go
+  find: p.lost = true
+  replace: p.lost = false
+  package: internal/gateway
+  test: TestBuyAppliesTheAppsTable
+
 - name: book a difference of 10 % without asking
   file: internal/rules/ledger/plan.go
   find: total/100
@@ -1487,8 +1508,8 @@
 
 - name: stop the loop of a winner whose reservation Redis has lost
   file: internal/gateway/buy_progress.go
-  find: "p.step == stepFirst:"
-  replace: "p.step != stepRetry:"
+  find: "p.step == stepFirst, isOutcome"
+  replace: "p.step != stepRetry, isOutcome"
   package: internal/tests/examples
   test: TestSlowPlainShopThroughAFailoverThatLosesWrites
   tier: slow
