@@ -66,6 +66,7 @@ func TestApprovedSilentBuyersAreReleasedAtTheirExpiry(t *testing.T) {
 	s.messageIs(reservation.MessageConsumed, inFlight...)
 	s.wantAfterPass(0, 0)
 	s.mustOrder(silent[0])
+	s.declineCopies(slices.Concat(silent, inFlight))
 	s.expireNow(silent)
 	s.wantAfterPass(0, 5)
 	s.expired(reservation.StatusReleasePending) // the budget is untouched

@@ -41,6 +41,7 @@ func TestHaltsCloseWhenMostOfTheActivitysBuyersAreAnswered(t *testing.T) {
 	s.wantAfterPass(2, 0)
 	s.skus[1].orderAll(second)
 	s.wantAfterPass(0, 0)
+	s.declineCopies(declined)
 	s.skus[2].expireNow(declined)
 	s.wantAfterPass(0, 2)
 }

@@ -35,6 +35,7 @@ func TestResoldUnitsShrinkNoLimit(t *testing.T) {
 	declined := s.sentAgo(3, 3*time.Minute)
 	s.resell(s.soldAgo(12, 2*time.Minute)[:6])
 	s.wantAfterPass(0, 0)
+	s.declineCopies(declined)
 	s.expireNow(declined)
 	s.wantAfterPass(0, 3)
 }

@@ -79,6 +79,12 @@ func (s *silentShop) messageIs(state reservation.MessageState, ids ...string) {
 	}
 }
 
+// declineCopies has the consumer pass the copies of the early resend too. That counts only after fencer.settle.
+func (s *silentShop) declineCopies(ids []string) {
+	s.messageIs(reservation.MessageConsumed, ids...)
+	time.Sleep(s.config.Fencer.Settle)
+}
+
 func (s *silentShop) step(jobs ...string) {
 	s.t.Helper()
 	for _, job := range jobs {

@@ -4,6 +4,7 @@ package histories
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,10 +117,6 @@ func (c *campaign) stopConsumer(s step) {
 	c.awaitRecovery()
 }
 
-func (c *campaign) mishandle(r *purchase, fault shop.Fault) {
-	deliver(c.world, stepf("deliver %s to=%s fault=%s", r.name, shop.Unmodified, fault), r)
-}
-
 // declineFew leaves a run of buyers, two by default, without an order or a claim. Their units must come back without an operator.
 func (c *campaign) declineFew(s step) {
 	c.pass(time.Until(c.limitUsedUntil))
@@ -149,9 +146,25 @@ func (c *campaign) skipMany(s step) {
 	c.resendAfterNotification(s)
 }
 
+// skipOnce has the consumer pass over one copy of each message, as after a broker's crash. Nobody may need an operator.
+func (c *campaign) skipOnce(s step) {
+	c.awaitAnswers()
+	c.judgeQuiet()
+
+	for _, r := range c.crowd(s, 24) {
+		c.deliverWith(shop.Dropped, r)
+	}
+
+	c.pass(2 * time.Minute)
+	c.awaitAnswers()
+	c.judgeQuiet()
+}
+
 // resendAfterNotification expects a notification about the activity's halts, and follows its advice.
 func (c *campaign) resendAfterNotification(s step) {
 	c.awaitNotification(tooLong, critical, s.option("activity"))
+	maps.DeleteFunc(c.mishandled, func(r *purchase, _ shop.Fault) bool { return !c.declined[r] }) // the consumer is fixed
+
 	for _, t := range c.tasks() {
 		c.notef("resend: %s", c.approveTask(strconv.FormatInt(t.ID, 10), "resend", true))
 	}

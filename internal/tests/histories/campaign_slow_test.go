@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
@@ -68,6 +69,7 @@ var campaignEvents = map[string]func(*campaign, step){
 	"end":     (*campaign).endActivity,
 	"decline": (*campaign).declineFew, // fault=dropped_by_consumer|reject_without_claim [buyers=12]
 	"skip":    (*campaign).skipMany,
+	"miss":    (*campaign).skipOnce,
 	"drop":    (*campaign).failQueues,  // faulty=1 queues=3 buyers=24 waves=4 [unpaid=4]
 	"lose":    (*campaign).loseBuckets, // [bucket=0] [queued=8] [after=70s] [interrupted=4 | killed=5]
 }
@@ -149,6 +151,7 @@ func playCampaign(d *simulation, h history) {
 func (c *campaign) open(s step) {
 	c.played = history{s}
 	c.sale = s
+	c.mishandled = map[*purchase]shop.Fault{}
 	c.configure(s)
 	c.settings.Returns.Enabled = true
 	if c.has("evicted", "before") {

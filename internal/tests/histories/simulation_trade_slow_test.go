@@ -25,9 +25,10 @@ type trade struct {
 	closing    bool      // it is evening: nobody cancels or declines any more
 	ambush     func()    // it happens when Redis next offers a unit, before a buyer takes it
 
-	faults   []fault
-	planned  []plan
-	ordering map[*purchase]bool // the counter has moved, and the order is still to come
+	faults     []fault
+	planned    []plan
+	ordering   map[*purchase]bool       // the counter has moved, and the order is still to come
+	mishandled map[*purchase]shop.Fault // the consumer treats the next copy as it did the first
 
 	buyers, queued, refused int
 	consumed                int64
@@ -48,7 +49,7 @@ const (
 func (d *simulation) openShop(sale step) {
 	d.play(sale)
 	d.exec(`ALTER TABLE shop.orders DROP CONSTRAINT orders_status_check`) // a shop may invent a status
-	d.trade = trade{sale: sale, ordering: map[*purchase]bool{}}
+	d.trade = trade{sale: sale, ordering: map[*purchase]bool{}, mishandled: map[*purchase]shop.Fault{}}
 	d.followGateways()
 	d.openStorefront(d.refusalsDue, activity)
 }
@@ -108,13 +109,30 @@ func (d *simulation) backlog() []*purchase {
 	return slices.DeleteFunc(slices.Clone(d.purchases), func(r *purchase) bool { return !r.queued() || d.ordering[r] })
 }
 
+// mishandle has the consumer acknowledge a message without a claim. It does the same with the next copy.
+func (d *simulation) mishandle(r *purchase, fault shop.Fault) {
+	d.deliverWith(fault, r)
+	d.mishandled[r] = fault
+}
+
+func (d *simulation) deliverWith(fault shop.Fault, r *purchase) {
+	deliver(d.world, stepf("deliver %s to=%s fault=%s", r.name, shop.Unmodified, fault), r)
+}
+
 func (d *simulation) consume(r *purchase) {
+	if fault, again := d.mishandled[r]; again {
+		delete(d.mishandled, r)
+		d.deliverWith(fault, r)
+
+		return
+	}
+
 	d.consumed++
 	switch declined := d.consumed%10 < d.sale.number("declines") && !d.closing; {
 	case d.skipping != "":
-		deliver(d.world, stepf("deliver %s to=%s fault=%s", r.name, shop.Unmodified, d.skipping), r)
+		d.deliverWith(shop.Fault(d.skipping), r)
 	case declined && d.has("consumer", "unchanged"):
-		deliver(d.world, stepf("deliver %s to=%s fault=%s", r.name, shop.Unmodified, shop.Dropped), r)
+		d.mishandle(r, shop.Dropped)
 	case declined:
 		deliver(d.world, stepf("deliver %s to=%s fault=%s", r.name, shop.Claiming, shop.RejectClaimed), r)
 	case d.slowOrders > 0 && d.moveCounter(r.scope.Version, +1):
