@@ -47,8 +47,8 @@ func TestBenchServiceRecovery(t *testing.T) {
 		return sellWithFaults(t, stack, buyers)
 	})
 
+	publishRecovery(t, host, valid) // first, because a failed test publishes nothing
 	all.wantAllAnswered(t)
-	publishRecovery(t, host, valid)
 
 	for _, times := range recoveryTimes {
 		if took := valid.seconds(99, times.of); took > times.required {

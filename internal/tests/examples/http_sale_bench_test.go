@@ -50,6 +50,12 @@ func TestBenchServiceSale(t *testing.T) {
 
 	publishHTTPSale(t, host, valid, all) // first, because a failed test publishes nothing
 	slices.Concat(all, all.baselines()).wantAllAnswered(t)
+
+	for route, runs := range map[string]crowdResults{"/v1/buy": valid, "/v1/lookup": valid.baselines()} {
+		if late := runs.seconds(99, beyondAPoll); late > maxSecondsBeyondAPoll {
+			t.Errorf("at %s, winners learned of their orders %.2f s later than one poll interval (P99), want at most %v s", route, late, maxSecondsBeyondAPoll)
+		}
+	}
 }
 
 func (runs crowdResults) baselines() (baselines crowdResults) {
@@ -120,11 +126,14 @@ func sellAndKill(t *testing.T, stack *devstack.Stack, consumer plainshop.Consume
 	return r
 }
 
-// The targets of the sale. A miss is published, and fails nothing, because it depends on the host's spare cores.
 const (
-	maxFinalAnswerRatio   = 1.5 // of the P99, to the baseline's
+	// maxFinalAnswerRatio is a target for the P99 against the baseline's. A miss fails nothing, because it depends on the host's spare cores.
+	maxFinalAnswerRatio = 1.5
+	// maxSecondsBeyondAPoll is required: a winner's next poll must find the order.
 	maxSecondsBeyondAPoll = 1.0
 )
+
+func beyondAPoll(r crowdResult) []time.Duration { return r.beyondInterval }
 
 // target words a target as the page shows it.
 func target(bound string, met bool) string {
@@ -154,7 +163,7 @@ func publishHTTPSale(t *testing.T, host string, valid, all crowdResults) {
 | %s | %.2f s | %s | %s | %s | %s | %s | %s |
 `, quoted("buyers", valid[0].buyers), quoted("units", valid[0].units), len(valid), host, compareWithBaseline(t, valid),
 		number(all[0].buyers), valid.seconds(99, func(r crowdResult) []time.Duration { return r.lags }),
-		quoted("unanswered", all.unanswered()), quoted("false", all.falseAnswers()),
+		number(all.unanswered()), number(all.falseAnswers()),
 		number(valid.total(func(r crowdResult) int { return r.noReplies })),
 		number(valid.total(func(r crowdResult) int { return r.busyReplies })),
 		valid.byLabel(func(r crowdResult) map[string]int { return r.busyKinds }),
@@ -181,12 +190,12 @@ func compareWithBaseline(t *testing.T, runs crowdResults) string {
 
 	final := func(r crowdResult) []time.Duration { return r.untilFinal }
 	finalRatio := runs.seconds(99, final) / baselines.seconds(99, final)
-	beyond := func(r crowdResult) []time.Duration { return r.beyondInterval }
+	pollsInTime := runs.seconds(99, beyondAPoll) <= maxSecondsBeyondAPoll
 
 	times("first", "first answer", func(r crowdResult) []time.Duration { return r.untilFirst }, "")
 	times("final", "final answer", final, target(fmt.Sprint(maxFinalAnswerRatio, " × baseline"), finalRatio <= maxFinalAnswerRatio))
 	times("heard", "commit to answer", func(r crowdResult) []time.Duration { return r.untilHeard }, "")
-	times("beyond", "beyond one poll interval", beyond, target(fmt.Sprint(maxSecondsBeyondAPoll), runs.seconds(99, beyond) <= maxSecondsBeyondAPoll))
+	times("beyond", "beyond one poll interval", beyondAPoll, target(fmt.Sprint(maxSecondsBeyondAPoll), pollsInTime))
 	row("last order (s)", crowdResults.lastOrder, "")
 	row("calls per buyer", crowdResults.callsPerBuyer, "")
 
