@@ -12,7 +12,7 @@ interface OrderMapper {
     @Options(useCache = false, flushCache = Options.FlushCachePolicy.TRUE)
     String placeOrder(String message);
 
-    /** The ids come from the app, so they are compared as text. */
+    /** Every poll runs this, so index your orders by member. The untrusted ids are compared as text. */
     @Select("""
             SELECT NOT EXISTS (
                 SELECT FROM seckill_goods AS g, oms_order AS o
