@@ -213,8 +213,8 @@ bench-quick: $(DEVSTACK) ## run the shorter benchmarks; writes nothing (TESTFLAG
 	@$(BENCH) $(TESTFLAGS) -quick
 
 .PHONY: bench-consumer
-bench-consumer: $(DEVSTACK) ## compare the built-in consumer with pgbench, and measure its memory; fails on a broken bound
-	@$(WITH_UNTUNED_STACK) $(GO) test -timeout 60m -count 1 -tags bench -run '^TestBenchConsumer$$' -v ./internal/consumer -args $(BENCHFLAGS)
+bench-consumer: $(DEVSTACK) ## compare the built-in consumer with pgbench, and measure its memory and an order's cost; fails on a broken bound
+	@$(WITH_UNTUNED_STACK) $(GO) test -timeout 60m -count 1 -tags bench -run '^TestBenchConsumer' -v ./internal/consumer -args $(BENCHFLAGS)
 
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
 BENCHPARTS ?= million cost sale faults crowd sold-out http-cost http-memory http-limit http-sale http-savings http-slow-broker

@@ -195,3 +195,71 @@ func TestPlaceOrderWithAnOldSnapshotOrAFailedCommit(t *testing.T) {
 	wantDeliveries(t, consumer, "second", "refused")
 	s.wantSold(t, 1)
 }
+
+// A session plans its statements while the claims are few, and keeps those plans until the next ANALYZE.
+func TestAnOrderReadsOnlyItsOwnClaim(t *testing.T) {
+	t.Parallel()
+	const (
+		orders      = 200
+		entriesRead = `SELECT sum(pg_stat_get_xact_tuples_returned(indexrelid))::int FROM pg_index WHERE indrelid = 'seckill.reservation_claim'::regclass`
+	)
+
+	s := newPlacingShop(t, plainOrders)
+	s.define(t, writeOrder+`UPDATE adopter.orders SET id = -id WHERE rid = message ->> 'reservation_id';`)
+
+	exec(t, s.super, `BEGIN`)
+	before := get[int](t, s.super, entriesRead)
+
+	for i := range orders {
+		wantDeliveries(t, s.super, strconv.Itoa(i), "ordered")
+	}
+
+	if read := get[int](t, s.super, entriesRead) - before; read > 10*orders {
+		t.Errorf("%d orders read %d index entries of claims", orders, read)
+	}
+
+	exec(t, s.super, `COMMIT`)
+}
+
+func TestAMessagesBucketIsReadAsAScopeIs(t *testing.T) {
+	t.Parallel()
+	const fromMessage = `SELECT concat_ws(' ', activity_id, sku_id, activity_version, bucket_id)
+		FROM seckill.message_claim(jsonb_build_object('activity_id', $1::text, 'sku_id', $2::text, 'activity_version', $3::text, 'bucket_id', $4::text), 'ORDER', NULL)`
+	const fromScope = `SELECT concat_ws(' ', activity_id, sku_id, activity_version, bucket_id) FROM seckill.parse_scope(format('a:%s:s:%s:v:%s:b:%s', $1::text, $2::text, $3::text, $4::text))`
+
+	s := newShop(t, plainOrders)
+	values := []string{"", "0", "00", "7", "-1", "1.0", "a_.-Z", "a:b", "秒", "7\n", " 7", strings.Repeat("9", 16), strings.Repeat("9", 17), strings.Repeat("a", 128), strings.Repeat("a", 129)}
+
+	for field := range 4 {
+		for _, value := range values {
+			fields := []any{"a", "s", "2", "3"}
+			fields[field] = value
+
+			var want string
+			if err := s.super.QueryRow(t.Context(), fromScope, fields...).Scan(&want); err != nil && state(err) != "22023" {
+				t.Fatal(err)
+			}
+
+			if got := get[string](t, s.super, fromMessage, fields...); got != want {
+				t.Errorf("%q: the claim has %q, want %q", fields, got, want)
+			}
+		}
+	}
+}
+
+func TestTheProgressSettingGetsNoOrderPastAClaim(t *testing.T) {
+	t.Parallel()
+	s := newPlacingShop(t, plainOrders)
+	consumer := connect(t, s.consumerURL)
+	s.fence(t, "fenced")
+	wantDeliveries(t, consumer, "ordered", "ordered")
+
+	for id, want := range map[string]string{"fenced": "SK001", "ordered": "SK002"} {
+		exec(t, consumer, `SELECT set_config('seckill.order_progress', $1, false)`, "claimed "+id)
+		refused(t, consumer, want, `INSERT INTO adopter.orders VALUES (100, $1)`, id)
+	}
+
+	s.define(t, ``)
+	exec(t, consumer, `SELECT set_config('seckill.order_progress', 'ordered new', false)`)
+	wantDeliveries(t, consumer, "new", "SK101")
+}

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -64,8 +63,7 @@ func TestBenchConsumer(t *testing.T) {
 		t.Logf("orders per second: pgbench %.0f, consumer %.0f", reference, own)
 	}
 
-	slices.Sort(shares)
-	share := shares[len(shares)/2]
+	share := median(shares)
 	memory := s.consumeBacklog(*backlog).peakMemoryMiB()
 	t.Logf("median share of pgbench: %.2f; peak memory with a backlog of %d: %d MiB", share, *backlog, memory)
 

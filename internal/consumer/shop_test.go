@@ -159,7 +159,15 @@ func (s *shop) exec(sql string) {
 	saletest.Exec(s.t, s.db, sql)
 }
 
+// waitLongForLocks lets a test keep a message in progress with a lock, and keeps a busy host from causing retries.
+func (s *shop) waitLongForLocks() { s.exec(`ALTER FUNCTION create_order SET lock_timeout = 0`) }
+
 func (s *shop) orders() int { return saletest.Value[int](s.t, s.db, `SELECT count(*) FROM orders`) }
+
+func orderMessage(id string, sku, buyer int) []byte {
+	return fmt.Appendf(nil, `{"schema_version":1,"message_id":%[1]q,"reservation_id":%[1]q,"request_id":%[1]q,"activity_id":"1","sku_id":"%d",`+
+		`"user_id":"%d","activity_version":1,"bucket_id":0,"reserved_at_ms":1790000000000}`, id, sku, firstUser+buyer)
+}
 
 // send stores the messages of new buyers, spread over the first broker's queues.
 func (s *shop) send(sku, buyers int) (ids []string) {
@@ -171,8 +179,7 @@ func (s *shop) send(sku, buyers int) (ids []string) {
 		s.buyers++
 		id := fmt.Sprintf("R%025d", s.buyers)
 		queue := s.buyers % queues
-		body := fmt.Appendf(nil, `{"schema_version":1,"message_id":%[1]q,"reservation_id":%[1]q,"request_id":%[1]q,"activity_id":"1","sku_id":"%d",`+
-			`"user_id":"%d","activity_version":1,"bucket_id":0,"reserved_at_ms":1790000000000}`, id, sku, firstUser+s.buyers)
+		body := orderMessage(id, sku, s.buyers)
 
 		ids = append(ids, id)
 		s.sent[queue] = append(s.sent[queue], id)
@@ -213,13 +220,12 @@ func (s *shop) acknowledged() (ids []string) {
 	return ids
 }
 
-// wantNoneSkipped holds while no message was sent back for a retry.
+// wantNoneSkipped requires that each acknowledged message has an outcome by now, or was sent back for a retry.
 func (s *shop) wantNoneSkipped() {
 	s.t.Helper()
 
-	skipped := s.withoutOutcome(s.acknowledged())
-	if len(skipped) > 0 {
-		s.t.Fatalf("%d messages are acknowledged without an outcome, such as %s", len(skipped), skipped[0])
+	for _, id := range s.withoutOutcome(s.acknowledged()) {
+		stacktest.Await(s.t, id+", which is acknowledged without an outcome, is retried", func() bool { return slices.Contains(s.retried(), id) })
 	}
 }
 
@@ -237,12 +243,8 @@ func (s *shop) awaitAll() {
 	}
 }
 
-// wantRetried compares the reservations in the group's retry topic.
-func (s *shop) wantRetried(want []string) {
-	s.t.Helper()
-
-	var got []string
-
+// retried lists the reservations in the group's retry topic.
+func (s *shop) retried() (got []string) {
 	for offset := int64(0); ; {
 		pulled, err := s.broker.Pull(s.t.Context(), "%RETRY%"+s.group, 0, offset, 32)
 		must(s.t, err)
@@ -257,8 +259,17 @@ func (s *shop) wantRetried(want []string) {
 	}
 
 	slices.Sort(got)
-	got = slices.Compact(got)
-	if !slices.Equal(got, want) {
+
+	return slices.Compact(got)
+}
+
+func (s *shop) wantRetried(want []string) {
+	s.t.Helper()
+
+	// A repeat can place the order before the retry is due.
+	stacktest.Await(s.t, "the retries have arrived", func() bool { return len(s.retried()) >= len(want) })
+
+	if got := s.retried(); !slices.Equal(got, want) {
 		s.t.Errorf("RocketMQ retried %v, want %v", got, want)
 	}
 }
