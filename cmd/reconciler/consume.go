@@ -1,8 +1,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"os/signal"
 	"syscall"
 
@@ -13,13 +15,17 @@ import (
 	"github.com/seckill/reconciler/internal/daemon/systemd"
 )
 
+// rejoinVariable tells a consumer that it has replaced one that left its group. It is no setting.
+const rejoinVariable = "SECKILL_CONSUMER_REJOINS"
+
 func newConsume(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "consume",
 		Short: "Turn order messages into orders with your SQL function",
 		Long: `Passes each order message to seckill.place_order, which calls your function, and
 acknowledges the message once that has committed. Run as many instances as you need. It
-waits while RocketMQ or PostgreSQL is down. See docs/reference/consumer.md.
+waits while RocketMQ or PostgreSQL is down, and leaves its group while its login, function
+or grant is broken. See docs/reference/consumer.md.
 
 Without --config it reads consumer.yaml, then /etc/reconciler-consumer/consumer.yaml, and
 never the daemon's file. It requires consumer.postgres_url.
@@ -42,12 +48,34 @@ func (a *app) consume(cmd *cobra.Command) error {
 		return err
 	}
 
+	run := consumer.Run
+	if os.Getenv(rejoinVariable) != "" {
+		run = consumer.Rejoin
+	}
+
 	manager := systemd.New(slog.Default())
 
-	err = consumer.Run(cmd.Context(), loaded.Config, func() { manager.Ready("started") })
+	err = run(cmd.Context(), loaded.Config, func() { manager.Ready("started") })
+	if errors.Is(err, consumer.ErrMustLeave) {
+		err = replaceProcess()
+	}
+
 	if err != nil {
 		return &verdict{exitFailed, fmt.Errorf("the consumer cannot start:\n%w", err)}
 	}
 
 	return nil
+}
+
+// replaceProcess closes the connections of RocketMQ's library, which cannot shut down. It keeps the process id, so a
+// service manager sees no exit. It returns only if it fails.
+func replaceProcess() error {
+	program, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find this program, to run it again: %w", err)
+	}
+
+	err = syscall.Exec(program, os.Args, append(os.Environ(), rejoinVariable+"=1")) //nolint:gosec // It repeats its own command line.
+
+	return fmt.Errorf("run %s again: %w", program, err)
 }

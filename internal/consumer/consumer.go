@@ -1,5 +1,8 @@
 // Package consumer is the built-in order consumer. It passes each message to seckill.place_order, which makes every
 // decision, and acknowledges the message once that call has committed.
+//
+// consumer.go joins and leaves the groups. scheduler.go decides which message is called next, and copies.go remembers
+// the failed ones. orders.go makes a call, and waits out an outage. status.go reports.
 package consumer
 
 import (
@@ -7,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,17 +28,34 @@ const (
 	stopTimeout = 5 * time.Second
 	// joinGrace is how long a new member may wait for its queues before that is logged.
 	joinGrace = 5 * time.Second
+	// setupGrace lets a deployment drop and create the shop's function without the consumer leaving its groups.
+	setupGrace = 15 * time.Second
 )
 
+// ErrMustLeave ends a consumer whose login, function or grant stays broken. As a member, it would keep its queues from
+// its peers and pass for a working consumer. The caller must replace the process with one that runs [Rejoin].
+var ErrMustLeave = errors.New("the consumer must leave its group")
+
 type consumer struct {
-	orders  *orders
-	members []*rocketmq.Member
-	status  *status
+	orders    *orders
+	scheduler *scheduler
+	members   []*rocketmq.Member
+	status    *status
 }
 
 // Run consumes until ctx ends. It waits for services that are down, and fails if only an operator can help. It calls
 // started once the first checks have found no such fault. The process must exit afterwards: see [rocketmq.Member].
 func Run(ctx context.Context, settings config.Config, started func()) error {
+	return run(ctx, settings, started, errSetup, rocketmq.ErrUnsafeGroup)
+}
+
+// Rejoin is [Run] after [ErrMustLeave]. It also waits for the repair of the login, function or grant.
+func Rejoin(ctx context.Context, settings config.Config, started func()) error {
+	return run(ctx, settings, started, rocketmq.ErrUnsafeGroup)
+}
+
+// run ends at once if the first checks find one of the fatal errors.
+func run(ctx context.Context, settings config.Config, started func(), fatal ...error) error {
 	if err := settings.ValidateConsumer(); err != nil {
 		return err
 	}
@@ -50,31 +71,45 @@ func Run(ctx context.Context, settings config.Config, started func()) error {
 	}
 	defer orders.close()
 
-	c := &consumer{orders: orders, members: rocketmq.NewMembers(settings.RocketMQ), status: status}
-	if err := c.awaitServices(ctx, sync.OnceFunc(started)); err != nil || ctx.Err() != nil {
+	working, stopWorking := context.WithCancel(ctx)
+	defer stopWorking()
+
+	c := &consumer{
+		orders: orders, scheduler: newScheduler(working, settings.Consumer.Connections, orders.place, status),
+		members: rocketmq.NewMembers(settings.RocketMQ), status: status,
+	}
+
+	if err := c.awaitServices(ctx, sync.OnceFunc(started), fatal); err != nil || ctx.Err() != nil {
 		return err
 	}
 
-	if err := c.join(ctx); err != nil {
+	if err := c.join(working); err != nil {
 		return err
 	}
 
-	go c.watch(ctx)
+	go func() {
+		c.watch(working)
+		stopWorking()
+	}()
 
-	<-ctx.Done()
+	<-working.Done()
 	c.stop()
+
+	if ctx.Err() == nil {
+		return ErrMustLeave
+	}
 
 	return nil
 }
 
-func (c *consumer) awaitServices(ctx context.Context, started func()) error {
+func (c *consumer) awaitServices(ctx context.Context, started func(), fatal []error) error {
 	for ctx.Err() == nil {
 		err := c.orders.check(ctx)
 		for _, member := range c.members {
 			err = errors.Join(err, member.MayJoin(ctx, time.Now()))
 		}
 
-		if errors.Is(err, errSetup) || errors.Is(err, rocketmq.ErrUnsafeGroup) {
+		if slices.ContainsFunc(fatal, func(kind error) bool { return errors.Is(err, kind) }) {
 			return err
 		}
 
@@ -92,14 +127,7 @@ func (c *consumer) awaitServices(ctx context.Context, started func()) error {
 }
 
 func (c *consumer) join(ctx context.Context) error {
-	handle := func(body []byte) bool {
-		committed := c.orders.place(ctx, body)
-		if !committed && ctx.Err() != nil {
-			select {} // Without an answer, the message is delivered again after the exit, and uses no retry.
-		}
-
-		return committed
-	}
+	handle := func(body []byte, redelivered bool) bool { return <-c.scheduler.deliver(string(body), redelivered) }
 
 	for _, member := range c.members {
 		if err := member.Join(handle); err != nil {
@@ -116,11 +144,20 @@ func (c *consumer) join(ctx context.Context) error {
 	return nil
 }
 
+// watch reports the consumer's health until ctx ends, or until the consumer must leave its groups.
 func (c *consumer) watch(ctx context.Context) {
 	quietUntil := time.Now().Add(joinGrace)
 
+	var broken brokenSetup
+
 	for sleep(ctx, checkInterval) {
-		err := cmp.Or(c.orders.check(ctx), c.orders.checkProgress())
+		err := c.orders.check(ctx)
+		if broken.lasts(err, c.status.commits.Load(), time.Now()) {
+			slog.Error("consumer leaves its group, so that other instances get its queues. It rejoins after the repair", "error", err)
+			return
+		}
+
+		err = cmp.Or(err, c.scheduler.checkProgress(), c.status.checkFailures())
 		for _, member := range c.members {
 			err = errors.Join(err, member.Check(ctx))
 		}
@@ -135,10 +172,34 @@ func (c *consumer) watch(ctx context.Context) {
 	}
 }
 
+// brokenSetup times the checks that only an operator can make pass.
+type brokenSetup struct {
+	since   time.Time
+	commits int64
+}
+
+// lasts reports whether the setup has been broken for [setupGrace], without a commit. An outage says nothing about the
+// setup, so it neither counts as a failure nor ends the series.
+func (b *brokenSetup) lasts(checked error, commits int64, now time.Time) bool {
+	if checked == nil || commits != b.commits {
+		*b = brokenSetup{commits: commits}
+	}
+
+	if !errors.Is(checked, errSetup) {
+		return false
+	}
+
+	if b.since.IsZero() {
+		b.since = now
+	}
+
+	return now.Sub(b.since) >= setupGrace
+}
+
 func (c *consumer) stop() {
 	slog.Info("consumer is stopping")
 
-	drained := finishes(c.orders.drain)
+	drained := finishes(c.scheduler.drain)
 
 	time.Sleep(offsetDelay)
 

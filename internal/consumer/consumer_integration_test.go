@@ -21,6 +21,7 @@ func TestOnlyFailingMessagesAreRetried(t *testing.T) {
 	t.Parallel()
 
 	s := openShop(t, stacktest.Shared(t))
+	s.waitLongForLocks()
 	s.wantRefusal("create_ordre(jsonb) is missing", "CONSUMER_FUNCTION=create_ordre")
 
 	var healthy, failing []string

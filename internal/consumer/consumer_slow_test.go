@@ -48,7 +48,7 @@ func TestSlowEveryRouteIsConsumed(t *testing.T) {
 }
 
 // The errors come at the commit, after place_order has returned "ordered". They quote the user id.
-func TestSlowOnlyTransientErrorsAreRepeatedInPlace(t *testing.T) {
+func TestSlowAFailedCommitIsLeftToRocketMQ(t *testing.T) {
 	t.Parallel()
 
 	s := openShop(t, stacktest.Shared(t))
@@ -67,18 +67,14 @@ func TestSlowOnlyTransientErrorsAreRepeatedInPlace(t *testing.T) {
 
 		return ids
 	}
-	sendFailing("40P01")
-	lasting := slices.Concat(sendFailing("23514"), sendFailing("40001"), sendFailing("53200"))
+	failing := slices.Concat(sendFailing("40P01"), sendFailing("23514"), sendFailing("40001"), sendFailing("53200"))
 
 	p := s.start("LOG_LEVEL=debug")
-	p.awaitCount("40P01", 2)
-	p.awaitCount("23514", 1)
-	s.exec(`DELETE FROM faults WHERE state IN ('40P01', '23514')`)
+	stacktest.Await(t, "the messages are left to RocketMQ", func() bool { return len(s.acknowledged()) == s.buyers })
 
-	stacktest.Await(t, "the lasting errors are left to RocketMQ", func() bool { return len(s.acknowledged()) == s.buyers })
 	s.exec(`DELETE FROM faults`)
 	s.awaitAll()
-	s.wantRetried(lasting)
+	s.wantRetried(failing)
 	p.terminate()
 }
 
@@ -116,12 +112,7 @@ func TestSlowCallsThatTimeOutLeaveNoSessions(t *testing.T) {
 
 			p := s.start()
 			p.awaitNotReady("locks your order or stock table")
-			p.awaitCount("none", 8)
-			if p.count("retry") > 0 {
-				t.Error("a first timeout has used a retry")
-			}
-
-			p.awaitCount("retry", 8)
+			p.awaitCount("57014", 3) // Two calls at a time wait for 30 seconds.
 
 			abandoned := saletest.Value[int](t, s.db, `SELECT count(*) FROM pg_stat_activity
 				WHERE datname = current_database() AND wait_event_type = 'Lock' AND query_start < now() - interval '50s'`)

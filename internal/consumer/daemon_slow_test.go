@@ -53,7 +53,7 @@ func TestSlowTheDaemonReadsWhatTheConsumerDid(t *testing.T) {
 	proxy.Set(faultproxy.Faults{Refuse: true})
 	proxy.Reset()
 	buy(lockable)
-	p.awaitCount("none", 2*int(ttl.Seconds())) // It tries once a second, so the reservation has expired.
+	p.awaitCount("none", 4*int(ttl.Seconds())) // It tries this message and the failing one once a second, so the reservation has expired.
 
 	stacktest.Eventually(t, func() string {
 		out, _ := s.command([]string{"MODE=act"}, "run", "--once").CombinedOutput() // An open task changes the exit status.

@@ -27,6 +27,7 @@ func playFaults(t *testing.T, options devstack.Options) {
 	options.Postgres = true
 	options.Brokers = 1
 	s := openShop(t, stacktest.PartlyOwn(t, options))
+	s.waitLongForLocks()
 
 	account, err := s.stack.CreateAccount(t.Context(), devstack.Permissions{Topic: "unused", ReadTopics: []string{s.topic}, Groups: []string{s.group}})
 	must(t, err)
@@ -45,11 +46,12 @@ func playFaults(t *testing.T, options devstack.Options) {
 		{"old messages", func() { s.meetOldMessages(account) }},
 		{"kill", func() { s.interrupt((*process).Kill) }},
 		{"SIGTERM", func() { s.interrupt((*process).terminate) }},
-		{"rebalance", s.rebalance},
 		{"PostgreSQL outage", s.losePostgres},
 		{"forbidden pulls", s.forbidPulls},
 		{"broker restart", s.restartBroker},
 		{"refused retries", s.refuseRetries},
+		{"name server outage", s.loseNameServer},
+		{"rebalance", s.rebalance}, // last, because a duplicate that waits for its claim uses a retry
 	} {
 		passed := t.Run(fault.name, func(t *testing.T) {
 			s.t = t
@@ -151,7 +153,7 @@ func (s *shop) losePostgres() {
 	late := s.start()
 	late.awaitNotReady("no writable PostgreSQL")
 	p.awaitNotReady("no writable PostgreSQL")
-	p.awaitCount("none", 100) // Eight connections take over ten seconds for that, the limit for repeats in place.
+	p.awaitCount("none", 100) // Eight connections take over ten seconds for that.
 
 	must(s.t, s.stack.Postgres().Start(s.t.Context()))
 	s.db.Reset()
@@ -205,6 +207,20 @@ func (s *shop) restartBroker() {
 	s.awaitOutcomes(s.send(stocked, 40))
 	s.t.Logf("new buyers had their orders %s after the restart", time.Since(restarted))
 	p.awaitReady()
+}
+
+// loseNameServer revokes a grant for a moment, because the answer shows that the checks have run during the outage.
+func (s *shop) loseNameServer() {
+	p := s.startReady()
+	must(s.t, s.stack.NameServer().Kill())
+
+	s.exec(`REVOKE EXECUTE ON FUNCTION create_order FROM PUBLIC`)
+	p.awaitNotReady("may not call your function")
+	s.exec(`GRANT EXECUTE ON FUNCTION create_order TO PUBLIC`)
+	p.awaitReady()
+	s.awaitOutcomes(s.send(stocked, 8))
+
+	must(s.t, s.stack.NameServer().Start(s.t.Context()))
 }
 
 func (s *shop) refuseRetries() {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,126 +14,122 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/connstring"
 )
 
 const (
-	connectTimeout = 5 * time.Second
-	placeTimeout   = 30 * time.Second
-	// maxRepeatTime keeps a message that always conflicts, or always breaks its connection, from blocking the others.
-	maxRepeatTime  = 10 * time.Second
-	maxRepeatPause = 50 * time.Millisecond
+	statementTimeout = 30 * time.Second
+	// answerTimeout ends what statement_timeout does not: a commit's wait for a standby, and a silent failover.
+	answerTimeout = statementTimeout + 5*time.Second
 )
 
-var errNoConnection = errors.New("no connection")
+// limitsSQL limits the transaction that it runs in, so it leaves nothing in a pooler's session. It keeps a stricter
+// limit of the shop's, where 0 means none.
+const limitsSQL = `SELECT
+	CASE WHEN current_setting('lock_timeout')::interval NOT BETWEEN '1ms' AND $1::text::interval THEN set_config('lock_timeout', $1, true) END,
+	CASE WHEN current_setting('statement_timeout')::interval NOT BETWEEN '1ms' AND $2::text::interval THEN set_config('statement_timeout', $2, true) END`
+
+// errNotCalled marks a failure that cannot be the message's fault.
+var errNotCalled = errors.New("seckill.place_order was not called")
 
 // orders calls seckill.place_order.
 type orders struct {
 	function string
 	db       *pgxpool.Pool
-	slots    chan struct{} // holds a value for each message in progress
 	status   *status
 
 	// awaitsBackfill is the last call's result, because the login may not read the backfill's state.
 	awaitsBackfill atomic.Bool
-	lastCallAt     atomic.Pointer[time.Time] // when the newest call began
+	// lacksSetup is the last check's result.
+	lacksSetup atomic.Bool
+	// abandonedCall stops all calls from a call's timeout until a check has passed. A commit that waits for a standby
+	// outlives its connection, so further calls would use up the server's sessions.
+	abandonedCall atomic.Bool
 }
 
 func newOrders(c config.Consumer, status *status) (*orders, error) {
-	pool, err := connstring.Pool(connstring.WithConnectTimeout(c.PostgresURL, connectTimeout))
+	db, err := newPool(c)
 	if err != nil {
 		return nil, fmt.Errorf("consumer.postgres_url: %w", err)
 	}
 
-	pool.MaxConns = int32(c.Connections) + 1 //nolint:gosec // The setting is bounded.
-
-	conn := pool.ConnConfig
-	conn.DefaultQueryExecMode = pgx.QueryExecModeExec // It takes one round trip, and leaves nothing in a pooler's session.
-	conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
-	conn.RuntimeParams["client_encoding"] = "UTF8"
-
-	if conn.RuntimeParams["application_name"] == "" {
-		conn.RuntimeParams["application_name"] = "reconciler consume"
-	}
-
-	db, err := pgxpool.NewWithConfig(context.Background(), pool)
-	if err != nil {
-		return nil, fmt.Errorf("consumer.postgres_url: %w", err)
-	}
-
-	return &orders{function: c.Function, db: db, slots: make(chan struct{}, c.Connections), status: status}, nil
+	return &orders{function: c.Function, db: db, status: status}, nil
 }
 
-// place reports whether the message has a committed outcome. It waits out an outage, which would otherwise use up the
-// retries of all messages. Once ctx has ended, it begins no further attempt.
-func (o *orders) place(ctx context.Context, body []byte) bool {
-	o.slots <- struct{}{}
-	defer func() { <-o.slots }()
+// place is a [placeFunc]. It waits out an outage, which would otherwise use up the retries of all messages. Once ctx has
+// ended, it begins no further call.
+func (o *orders) place(ctx context.Context, body string, lockWait time.Duration) (string, error) {
+	gotSecondChance := false
 
-	var failingSince time.Time
-
-	for ctx.Err() == nil {
-		outcome, err := o.call(context.WithoutCancel(ctx), body)
+	for {
+		outcome, err := o.call(context.WithoutCancel(ctx), body, lockWait)
 		if err == nil {
-			o.status.countOutcome(outcome)
-			return true
+			return outcome, nil
 		}
 
 		o.status.countError(err)
 
-		// The first call does not count, because a failover can leave it hanging until its timeout.
-		if failingSince.IsZero() {
-			failingSince = time.Now()
-		}
-
 		switch {
+		case ctx.Err() != nil:
+			return "", err
 		case o.isOutage(ctx, err):
-			sleep(ctx, checkInterval)
-			failingSince = time.Time{}
-		case (hasState(err, "40") || suggestsOutage(err)) && time.Since(failingSince) < maxRepeatTime:
-			sleep(ctx, rand.N(maxRepeatPause)) //nolint:gosec // The pause is only jitter.
+			if !sleep(ctx, checkInterval) {
+				return "", err
+			}
+		case suggestsOutage(err) && !gotSecondChance: // The outage may have ended just now.
+			gotSecondChance = true
 		default:
-			o.status.reportRetry(body, err)
-			return false
+			return "", err
 		}
 	}
-
-	return false
 }
 
-func (o *orders) call(ctx context.Context, body []byte) (outcome string, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, placeTimeout)
-	defer cancel()
+func (o *orders) call(ctx context.Context, body string, lockWait time.Duration) (outcome string, _ error) {
+	if o.abandonedCall.Load() {
+		return "", errNotCalled
+	}
 
-	o.lastCallAt.Store(new(time.Now()))
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
 
 	conn, err := o.db.Acquire(ctx)
 	if err != nil {
-		return "", fmt.Errorf("%w: %w", errNoConnection, err)
+		return "", fmt.Errorf("%w: %w", errNotCalled, err)
 	}
 	defer conn.Release()
 
-	// Scan reads past the row, so it also returns an error of the commit.
-	err = conn.QueryRow(ctx, `SELECT seckill.place_order($1::jsonb, $2)`, string(body), o.function).Scan(&outcome)
+	// A batch is one round trip and one transaction. Close also returns an error of the commit.
+	batch := &pgx.Batch{}
+	batch.Queue(limitsSQL, milliseconds(lockWait), milliseconds(statementTimeout))
+	batch.Queue(`SELECT seckill.place_order($1::jsonb, $2)`, body, o.function).QueryRow(func(row pgx.Row) error { return row.Scan(&outcome) })
+
+	err = conn.SendBatch(ctx, batch).Close()
 	o.awaitsBackfill.Store(hasState(err, backfillState))
+
+	if pgconn.Timeout(err) {
+		o.abandonedCall.Store(true)
+	}
 
 	if hasState(err, readOnlyState) || pgconn.Timeout(err) {
 		o.db.Reset() // New connections find the new primary.
 	}
 
-	return outcome, err
-}
-
-// isOutage asks the server, because one message can cause the same errors as an outage.
-func (o *orders) isOutage(ctx context.Context, err error) bool {
-	return errors.Is(err, errNoConnection) || hasState(err, backfillState) || (suggestsOutage(err) && o.check(ctx) != nil)
-}
-
-// drain waits for the messages in progress, and admits no more.
-func (o *orders) drain() {
-	for range cap(o.slots) {
-		o.slots <- struct{}{}
+	if err != nil {
+		return "", err
 	}
+
+	return outcome, nil
+}
+
+func milliseconds(d time.Duration) string { return fmt.Sprintf("%dms", d.Milliseconds()) }
+
+// isOutage reports whether every message would fail. It asks the server, because one message can cause the same errors
+// as an outage.
+func (o *orders) isOutage(ctx context.Context, err error) bool {
+	if errors.Is(err, errNotCalled) || hasState(err, backfillState) || o.lacksSetup.Load() {
+		return true
+	}
+
+	return suggestsOutage(err) && o.check(ctx) != nil
 }
 
 // close leaves the connections to the exit if one is still in use, because the pool would wait for it.
@@ -145,14 +140,21 @@ func (o *orders) close() {
 }
 
 const (
-	readOnlyState = "25006"
-	backfillState = "SK010"
+	readOnlyState         = "25006"
+	lockTimeoutState      = "55P03"
+	statementTimeoutState = "57014"
+	backfillState         = "SK010"
 	// noState stands for an error that did not come from the server.
 	noState = "none"
 )
 
 // suggestsOutage matches a lost connection, a read-only server, a lack of resources and a shutdown.
 func suggestsOutage(err error) bool { return hasState(err, noState, "08", readOnlyState, "53", "57P") }
+
+// timedOut matches a call that has run out of time, or would have.
+func timedOut(err error) bool {
+	return errors.Is(err, errHeldBack) || hasState(err, lockTimeoutState, statementTimeoutState)
+}
 
 func hasState(err error, prefixes ...string) bool {
 	return err != nil && slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(serverError(err).Code, prefix) })

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"strings"
 )
 
 // errSetup marks the errors that only an operator can end.
@@ -17,23 +17,47 @@ SELECT current_setting('transaction_read_only')::boolean, quote_ident(current_us
         FROM pg_proc WHERE proname = 'place_order' AND pronamespace = to_regnamespace('seckill')),
        (SELECT has_function_privilege(oid, 'EXECUTE') FROM pg_proc WHERE oid = to_regprocedure($1 || '(jsonb)') AND prokind = 'f')`
 
-const maxStall = 5 * time.Second
-
-// checkProgress fails while every connection is stuck in a call, because the buyers of all SKUs then wait.
-func (o *orders) checkProgress() error {
-	last := o.lastCallAt.Load()
-	if last == nil || len(o.slots) < cap(o.slots) || time.Since(*last) < maxStall {
-		return nil
-	}
-
-	return errors.New("all of consumer.connections are waiting for PostgreSQL: look for a transaction that locks your order or stock table, with `reconciler doctor`")
-}
+// standbySQL finds a commit of this login that has waited for a synchronous standby for longer than a call may take.
+const standbySQL = `
+SELECT EXISTS (SELECT FROM pg_stat_activity
+               WHERE usename = session_user AND wait_event = 'SyncRep' AND query_start < now() - $1::text::interval)`
 
 // check reports why no order can be placed. It involves no message, so its errors cannot quote a user id.
 func (o *orders) check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectTimeout)
 	defer cancel()
 
+	err := o.checkSetup(ctx)
+	o.lacksSetup.Store(errors.Is(err, errSetup))
+
+	if err != nil {
+		return err
+	}
+
+	if o.abandonedCall.Load() {
+		if o.awaitsStandby(ctx) {
+			o.db.Reset() // The standby may be the new primary by now.
+			return errors.New("commits are waiting for PostgreSQL's synchronous standby: bring it back, or fail over to it. `reconciler doctor` has the details")
+		}
+
+		o.abandonedCall.Store(false)
+	}
+
+	if o.awaitsBackfill.Load() {
+		return errors.New("no order can be placed until the claims' backfill is complete: finish `reconciler adopt apply`, or follow `reconciler doctor`")
+	}
+
+	return nil
+}
+
+// awaitsStandby ignores errors, because a login need not be allowed to read pg_stat_activity.
+func (o *orders) awaitsStandby(ctx context.Context) (waits bool) {
+	_ = o.db.QueryRow(ctx, standbySQL, milliseconds(statementTimeout)).Scan(&waits)
+	return waits
+}
+
+// checkSetup verifies the login, the two functions and their grants.
+func (o *orders) checkSetup(ctx context.Context) error {
 	var (
 		readOnly            bool
 		login               string
@@ -43,7 +67,7 @@ func (o *orders) check(ctx context.Context) error {
 	err := o.db.QueryRow(ctx, checkSQL, o.function).Scan(&readOnly, &login, &mayPlace, &mayCreate)
 
 	switch {
-	case hasState(err, "28", "3D", "42", "22", "0A"): // The login, the database or the function's name was refused.
+	case isRefusal(err):
 		return fmt.Errorf("%w: check consumer.postgres_url and consumer.function: %w", errSetup, err)
 	case err != nil:
 		return fmt.Errorf("consumer.postgres_url reaches no writable PostgreSQL: %w", err)
@@ -58,9 +82,17 @@ func (o *orders) check(ctx context.Context) error {
 		return fmt.Errorf("%w: function %s(jsonb) is missing. Create it as in docs/reference/consumer.md, or correct consumer.function", errSetup, o.function)
 	case !*mayCreate:
 		return fmt.Errorf("%w: its login may not call your function. Run GRANT EXECUTE ON FUNCTION %s(jsonb) TO %s", errSetup, o.function, login)
-	case o.awaitsBackfill.Load():
-		return errors.New("no order can be placed until the claims' backfill is complete: finish `reconciler adopt apply`, or follow `reconciler doctor`")
 	default:
 		return nil
 	}
+}
+
+// isRefusal reports whether the login, the database or the function's name was refused. PgBouncer has one SQLSTATE for
+// a wrong password and for an outage, so only its text tells them apart.
+func isRefusal(err error) bool {
+	if hasState(err, "08P01") {
+		return strings.Contains(serverError(err).Message, "authentication failed")
+	}
+
+	return hasState(err, "28", "3D", "42", "22", "0A")
 }

@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -18,7 +19,14 @@ import (
 )
 
 const (
-	outcomeRetry = "retry"
+	outcomeOrdered = "ordered"
+	outcomeRefused = "refused"
+	outcomeRetry   = "retry"
+)
+
+const (
+	// maxFailuresInARow tells a fault of the shop from a few bad messages.
+	maxFailuresInARow = 5
 	// reminderInterval is how often a lasting problem is logged.
 	reminderInterval = 30 * time.Second
 )
@@ -28,6 +36,10 @@ type status struct {
 	ready    atomic.Bool
 	loggedAt time.Time // of the current problem
 	retryLog rate.Sometimes
+
+	commits        atomic.Int64
+	failuresInARow atomic.Int64 // messages whose first call has failed since the last commit
+	lastFailure    atomic.Pointer[error]
 
 	registry   *prometheus.Registry
 	readyGauge prometheus.Gauge
@@ -43,14 +55,14 @@ func newStatus() *status {
 			Name: "seckill_consume_ready", Help: "1 while the consumer can pull messages and place orders.",
 		}),
 		messages: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "seckill_consume_messages_total", Help: "Deliveries by the outcome of seckill.place_order, or retry.",
+			Name: "seckill_consume_messages_total", Help: "Committed calls of seckill.place_order by outcome, and deliveries left to a retry.",
 		}, []string{"outcome"}),
 		errors: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "seckill_consume_errors_total", Help: "Failed calls of seckill.place_order, by SQLSTATE.",
 		}, []string{"sqlstate"}),
 	}
 
-	for _, outcome := range []string{"ordered", "duplicate", "refused", "too_late", outcomeRetry} {
+	for _, outcome := range []string{outcomeOrdered, "duplicate", outcomeRefused, "too_late", outcomeRetry} {
 		s.messages.WithLabelValues(outcome)
 	}
 
@@ -117,30 +129,60 @@ func (s *status) report(problem error) {
 	}
 }
 
-func (s *status) countOutcome(outcome string) { s.messages.WithLabelValues(outcome).Inc() }
+// checkFailures fails once several messages in a row have failed, until any call commits.
+func (s *status) checkFailures() error {
+	failures := s.failuresInARow.Load()
+	if failures < maxFailuresInARow {
+		return nil
+	}
+
+	return fmt.Errorf("the last %d messages have all failed. %s", failures, advice(*s.lastFailure.Load()))
+}
+
+func (s *status) countCommit(outcome string) {
+	s.messages.WithLabelValues(outcome).Inc()
+	s.commits.Add(1)
+	s.failuresInARow.Store(0)
+}
 
 func (s *status) countError(err error) { s.errors.WithLabelValues(serverError(err).Code).Inc() }
 
+const lockAdvice = "Look for a transaction that locks your order or stock table, with `reconciler doctor`."
+
 // adviceByState explains the usual mistakes.
 var adviceByState = map[string]string{
-	noState: "The call took over " + placeTimeout.String() + ", or lost its connection. Look for a transaction that locks your order or stock table.",
-	"SK101": "Your function must store the message's reservation_id with the order, or call seckill.refuse. If it does, run `reconciler doctor`.",
-	"SK102": "The message has no top-level reservation_id. Add it in the gateway, or set rocketmq.tag to exclude other messages.",
-	"SK103": "Another consumer has committed this claim without an order. Run `reconciler reconcile --deep`, and decide its task.",
-	"42501": "Grant the consumer's login the tables and sequences that your function uses. PostgreSQL's log names the missing one.",
-	"P0002": "Your function found no row. Check that the SKU has its stock row.",
+	noState:               "The call got no answer within " + answerTimeout.String() + ", or lost its connection. PostgreSQL's log has the cause.",
+	lockTimeoutState:      lockAdvice,
+	statementTimeoutState: "The call took too long. " + lockAdvice + " If there is none, speed up your function.",
+	"SK101":               "Your function must store the message's reservation_id with the order, or call seckill.refuse. If it does, run `reconciler doctor`.",
+	"SK102":               "The message has no top-level reservation_id. Add it in the gateway, or set rocketmq.tag to exclude other messages.",
+	"SK103":               "Another consumer has committed this claim without an order. Run `reconciler reconcile --deep`, and decide its task.",
+	"42501":               "Grant the consumer's login the tables and sequences that your function uses. PostgreSQL's log names the missing one.",
+	"P0002":               "Your function found no row. Check that the SKU has its stock row.",
+}
+
+func advice(err error) string {
+	if errors.Is(err, errHeldBack) {
+		return "It was not called, because the calls for its SKU are timing out. " + lockAdvice
+	}
+
+	return cmp.Or(adviceByState[serverError(err).Code], "PostgreSQL's log has the cause.")
 }
 
 // reportRetry leaves out PostgreSQL's text, which can quote the user id.
-func (s *status) reportRetry(body []byte, err error) {
-	s.countOutcome(outcomeRetry)
+func (s *status) reportRetry(body string, err error, isFirst bool) {
+	s.messages.WithLabelValues(outcomeRetry).Inc()
+
+	if isFirst {
+		s.lastFailure.Store(&err)
+		s.failuresInARow.Add(1)
+	}
 
 	s.retryLog.Do(func() {
 		cause := serverError(err)
-		id := fmt.Sprintf("%.128s", gjson.GetBytes(body, "reservation_id").String())
+		id := fmt.Sprintf("%.128s", gjson.Get(body, "reservation_id").String())
 
-		slog.Error("an order failed, so its buyer waits until RocketMQ retries it",
-			"advice", cmp.Or(adviceByState[cause.Code], "PostgreSQL's log has the cause."),
-			"reservation_id", id, "sqlstate", cause.Code, "table", cause.TableName, "constraint", cause.ConstraintName)
+		slog.Error("an order failed, so its buyer waits until a retry succeeds", "advice", advice(err),
+			"reservation_id", id, "sqlstate", cause.Code, "table", cause.TableName, "column", cause.ColumnName, "constraint", cause.ConstraintName)
 	})
 }

@@ -26,7 +26,7 @@ const (
 
 // Handler returns true to acknowledge a message, and false to have RocketMQ retry it. The queue's offset stays before
 // the message until then, and also while the broker refuses the retry.
-type Handler func(body []byte) bool
+type Handler func(body []byte, redelivered bool) bool
 
 // Member is this process in one consumer group. Once it has joined, it lives until the process exits: the library's
 // Shutdown closes channels on which its pulls still send, which panics.
@@ -36,6 +36,7 @@ type Member struct {
 	instance     string
 	servers      *nameServers
 	brokers      map[string]*remoting.Peer // by address; only the checks use them, one at a time
+	routes       map[string]topicRoute     // by topic: the last one that the checks got
 	client       pushConsumer
 
 	mu          sync.Mutex
@@ -58,7 +59,8 @@ func NewMembers(c config.RocketMQ) (members []*Member) {
 		c.ConsumerGroup = group
 		members = append(members, &Member{
 			cfg: setup{c}, subscription: groups[group], instance: "reconciler-" + rand.Text(), servers: newNameServers(setup{c}),
-			brokers: map[string]*remoting.Peer{}, knownQueues: map[string]int{}, lostBrokers: map[string][]string{},
+			brokers: map[string]*remoting.Peer{}, routes: map[string]topicRoute{},
+			knownQueues: map[string]int{}, lostBrokers: map[string][]string{},
 		})
 	}
 
@@ -73,7 +75,7 @@ func (m *Member) Join(handle Handler) error {
 	}
 
 	consume := func(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
-		if handle(messages[0].Body) {
+		if handle(messages[0].Body, messages[0].ReconsumeTimes > 0) {
 			return consumer.ConsumeSuccess, nil
 		}
 

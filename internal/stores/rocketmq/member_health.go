@@ -38,7 +38,7 @@ func (m *Member) Check(ctx context.Context) error {
 func (m *Member) pulledTopics() []string { return append(m.subscription.topics(), m.cfg.retryTopic()) }
 
 func (m *Member) checkTopic(ctx context.Context, topic string) error {
-	route, err := m.servers.route(ctx, topic)
+	route, err := m.route(ctx, topic)
 	if errors.Is(err, errNoRoute) && topic == m.cfg.retryTopic() { // A heartbeat creates it.
 		return errNotJoined
 	}
@@ -73,6 +73,21 @@ func (m *Member) checkTopic(ctx context.Context, topic string) error {
 	default:
 		return nil
 	}
+}
+
+// route falls back on the last route, as the library does: its pulls go on while the name servers are down, or have
+// just restarted and know no broker yet.
+func (m *Member) route(ctx context.Context, topic string) (topicRoute, error) {
+	route, err := m.servers.route(ctx, topic)
+	if err == nil {
+		m.routes[topic] = route
+	}
+
+	if last, known := m.routes[topic]; known {
+		return last, nil
+	}
+
+	return route, err
 }
 
 // checkMembership finds a broken connection too, because a broker then forgets the member.

@@ -1,0 +1,454 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/tidwall/gjson"
+)
+
+// These tests run on a virtual clock, with a model of PostgreSQL's row locks and of RocketMQ's retries.
+
+var retryDelays = func() (delays []time.Duration) {
+	for text := range strings.FieldsSeq("10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 10m 20m 30m 1h 2h") {
+		delay, _ := time.ParseDuration(text)
+		delays = append(delays, delay)
+	}
+
+	return delays
+}()
+
+const (
+	libraryHandlers = 512
+	usualCall       = 2 * time.Millisecond
+)
+
+// modelShop has one stock row per SKU, which an order holds for the time of its call.
+type modelShop struct {
+	t         *testing.T
+	scheduler *scheduler
+	status    *status
+	handlers  chan struct{}
+	calls     atomic.Int64
+
+	// function runs before the stock row is locked, and may fail the call.
+	function func(id string) error
+	callTime time.Duration
+
+	mu          sync.Mutex
+	rows        map[int]chan struct{}
+	buyers      int
+	ordered     map[string]bool
+	deadLetters int
+}
+
+func playModel(t *testing.T, name string, connections int, play func(s *modelShop)) {
+	t.Helper()
+
+	previous := slog.Default()
+	slog.SetDefault(slog.New(slog.DiscardHandler))
+	defer slog.SetDefault(previous)
+
+	t.Run(fmt.Sprint(name, " on ", connections, " connections"), func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			s := &modelShop{
+				t: t, status: newStatus(), handlers: make(chan struct{}, libraryHandlers), function: func(string) error { return nil },
+				callTime: usualCall, rows: map[int]chan struct{}{}, ordered: map[string]bool{},
+			}
+			s.scheduler = newScheduler(t.Context(), connections, s.place, s.status)
+			t.Cleanup(s.scheduler.drain)
+
+			play(s)
+		})
+	})
+}
+
+func (s *modelShop) row(sku int) chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.rows[sku] == nil {
+		s.rows[sku] = make(chan struct{}, 1)
+	}
+
+	return s.rows[sku]
+}
+
+func (s *modelShop) lock(sku int) (unlock func()) {
+	row := s.row(sku)
+	row <- struct{}{}
+
+	return func() { <-row }
+}
+
+func (s *modelShop) place(_ context.Context, body string, lockWait time.Duration) (string, error) {
+	s.calls.Add(1)
+	time.Sleep(time.Millisecond)
+
+	id := gjson.Get(body, "reservation_id").String()
+	if s.withoutOrder([]string{id}) == 0 {
+		return "duplicate", nil
+	}
+
+	if err := s.function(id); err != nil {
+		return "", err
+	}
+
+	row := s.row(int(gjson.Get(body, "sku_id").Int()))
+	select {
+	case row <- struct{}{}:
+		defer func() { <-row }()
+	case <-time.After(lockWait):
+		return "", &pgconn.PgError{Code: lockTimeoutState}
+	}
+
+	time.Sleep(s.callTime)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.ordered[id] = true
+
+	return outcomeOrdered, nil
+}
+
+// send queues new buyers behind the earlier ones, and spreads them over the SKUs.
+func (s *modelShop) send(buyers int, skus ...int) (ids []string) {
+	for i := range buyers {
+		s.buyers++
+		id := fmt.Sprint("r", s.buyers)
+		ids = append(ids, id)
+
+		go s.deliverUntilAcknowledged(id, fmt.Sprintf(`{"reservation_id":%q,"activity_id":"1","sku_id":"%d","padding":"%0250d"}`, id, skus[i%len(skus)], 0))
+	}
+
+	synctest.Wait()
+
+	return ids
+}
+
+func (s *modelShop) deliverUntilAcknowledged(id, body string) {
+	ended := s.t.Context().Done()
+
+	for retries := 0; ; retries++ {
+		s.handlers <- struct{}{}
+
+		committed := false
+		select {
+		case committed = <-s.scheduler.deliver(body, retries > 0):
+		case <-ended:
+		}
+
+		<-s.handlers
+
+		if committed {
+			if s.withoutOrder([]string{id}) > 0 {
+				s.t.Errorf("%s is acknowledged without an order", id)
+			}
+
+			return
+		}
+
+		if retries == len(retryDelays) {
+			s.mu.Lock()
+			s.deadLetters++
+			s.mu.Unlock()
+
+			return
+		}
+
+		select {
+		case <-time.After(retryDelays[retries]):
+		case <-ended:
+			return
+		}
+	}
+}
+
+func (s *modelShop) withoutOrder(ids []string) (waiting int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for _, id := range ids {
+		if !s.ordered[id] {
+			waiting++
+		}
+	}
+
+	return waiting
+}
+
+func (s *modelShop) wantOrdersWithin(limit time.Duration, ids []string) {
+	s.t.Helper()
+	time.Sleep(limit)
+
+	if waiting := s.withoutOrder(ids); waiting > 0 {
+		s.t.Errorf("%d of %d buyers have no order after %s", waiting, len(ids), limit)
+	}
+}
+
+func (s *modelShop) wantReady(want bool) {
+	s.t.Helper()
+
+	err := errors.Join(s.scheduler.checkProgress(), s.status.checkFailures())
+	if (err == nil) != want {
+		s.t.Errorf("ready must be %v, but the checks say: %v", want, err)
+	}
+}
+
+// failAll makes every call fail until the repair.
+func (s *modelShop) failAll() (repair func()) {
+	var repaired atomic.Bool
+
+	s.function = func(string) error {
+		if repaired.Load() {
+			return nil
+		}
+
+		return &pgconn.PgError{Code: "42501"}
+	}
+
+	return func() { repaired.Store(true) }
+}
+
+func firstSKUs(n int) (skus []int) {
+	for sku := range n {
+		skus = append(skus, sku+1)
+	}
+
+	return skus
+}
+
+func TestLockedRowsDelayOnlyTheirOwnBuyers(t *testing.T) {
+	const free = 0
+
+	for _, tt := range []struct{ connections, rows, waiting int }{
+		{2, 1, 10}, {2, 3, 3000}, {4, 1, 3000}, {8, 1, 10}, {8, 1, 3000}, {8, 8, 8}, {8, 20, 3000}, {64, 50, 3000},
+	} {
+		playModel(t, fmt.Sprint(tt.waiting, " wait for ", tt.rows, " rows"), tt.connections, func(s *modelShop) {
+			var unlocks []func()
+			for _, sku := range firstSKUs(tt.rows) {
+				unlocks = append(unlocks, s.lock(sku))
+			}
+
+			waiting := s.send(tt.waiting, firstSKUs(tt.rows)...)
+			for range 24 {
+				s.wantOrdersWithin(5*time.Second, s.send(100, free))
+			}
+
+			for _, unlock := range unlocks {
+				unlock()
+			}
+
+			s.wantOrdersWithin(15*time.Second, waiting)
+		})
+	}
+}
+
+func TestARowThatIsUnlockedResumesBesideLockedOnes(t *testing.T) {
+	for _, rows := range []int{2, 5, 20} {
+		playModel(t, fmt.Sprint(rows, " rows"), 8, func(s *modelShop) {
+			for _, sku := range firstSKUs(rows - 1) {
+				s.lock(sku)
+			}
+
+			unlock := s.lock(rows)
+			s.send(100, firstSKUs(rows-1)...)
+			waiting := s.send(100, rows)
+
+			time.Sleep(110 * time.Second)
+			unlock()
+			s.wantOrdersWithin(15*time.Second, waiting)
+		})
+	}
+}
+
+func TestOrdersResumeSoonAfterARepair(t *testing.T) {
+	for _, tt := range []struct {
+		buyers, skus int
+		broken       time.Duration
+	}{{1, 1, 11 * time.Second}, {20, 1, 110 * time.Second}, {2000, 200, 7 * time.Minute}, {3000, 1, 14*time.Minute + 59*time.Second}} {
+		playModel(t, fmt.Sprint(tt), 8, func(s *modelShop) {
+			repair := s.failAll()
+			waiting := s.send(tt.buyers, firstSKUs(tt.skus)...)
+
+			time.Sleep(tt.broken)
+			repair()
+			s.wantOrdersWithin(15*time.Second, waiting)
+			s.wantReady(true)
+		})
+	}
+}
+
+func TestFailingMessagesCauseFewCallsAndDelayNobody(t *testing.T) {
+	const failing = 10_000
+
+	for _, skus := range []int{1, 200} {
+		playModel(t, fmt.Sprint(skus, " SKUs"), 8, func(s *modelShop) {
+			s.function = func(id string) error {
+				if gjson.Parse(id[1:]).Int() <= failing {
+					return &pgconn.PgError{Code: "23502"}
+				}
+
+				return nil
+			}
+
+			s.send(failing, firstSKUs(skus)...)
+			for range 15 {
+				time.Sleep(55 * time.Second)
+				s.wantOrdersWithin(5*time.Second, s.send(10, 1))
+			}
+
+			if perSecond := s.calls.Load() / (15 * 60); perSecond >= 200 {
+				s.t.Errorf("%d calls per second", perSecond)
+			}
+		})
+	}
+}
+
+// Of the calls that overlap, only the first commits, as with an order number that is the highest one plus one.
+func TestCollidingCallsAreRepeatedUntilAllHaveOrdered(t *testing.T) {
+	for _, connections := range []int{2, 8, 64} {
+		for _, callTime := range []time.Duration{time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond} {
+			for _, skus := range []int{1, 20} {
+				playModel(t, fmt.Sprint(skus, " SKUs, calls of ", callTime), connections, func(s *modelShop) {
+					var highest atomic.Int64
+
+					s.function = func(string) error {
+						seen := highest.Load()
+						time.Sleep(callTime)
+
+						if highest.CompareAndSwap(seen, seen+1) {
+							return nil
+						}
+
+						return &pgconn.PgError{Code: "23505"}
+					}
+
+					s.wantOrdersWithin(30*time.Second, s.send(100, firstSKUs(skus)...))
+				})
+			}
+		}
+	}
+}
+
+func TestAMessageThatAlwaysFailsIsADeadLetterOnTime(t *testing.T) {
+	const allRetries = 4*time.Hour + 45*time.Minute + 40*time.Second
+
+	playModel(t, "one message", 8, func(s *modelShop) {
+		s.failAll()
+		s.send(1, 1)
+
+		for _, tt := range []struct {
+			wait time.Duration
+			dead int
+		}{{allRetries, 0}, {time.Second, 1}} {
+			time.Sleep(tt.wait)
+			synctest.Wait()
+
+			if s.deadLetters != tt.dead {
+				s.t.Errorf("%d dead letters, want %d", s.deadLetters, tt.dead)
+			}
+		}
+
+		s.wantReady(true)
+
+		time.Sleep(copyLifetime)
+		calls := s.calls.Load()
+		time.Sleep(time.Hour)
+
+		if s.calls.Load() > calls {
+			s.t.Error("the copy is repeated for ever")
+		}
+	})
+}
+
+func TestOrdersThatTakeLongAreStillPlaced(t *testing.T) {
+	for _, connections := range []int{1, 8} {
+		playModel(t, "orders of 20 seconds", connections, func(s *modelShop) {
+			s.callTime = 20 * time.Second
+			s.wantOrdersWithin(5*21*time.Second, s.send(5, 1))
+		})
+
+		for _, checkouts := range []int{1, 4} {
+			playModel(t, fmt.Sprint(checkouts, " checkouts hold the row in turns"), connections, func(s *modelShop) {
+				var running sync.WaitGroup
+				var closed atomic.Bool
+
+				for range checkouts {
+					running.Go(func() {
+						for !closed.Load() {
+							unlock := s.lock(1)
+							time.Sleep(5 * time.Second)
+							unlock()
+						}
+					})
+				}
+
+				synctest.Wait()
+				s.wantOrdersWithin(2*time.Minute, s.send(4, 1))
+
+				closed.Store(true)
+				running.Wait()
+			})
+		}
+	}
+}
+
+func TestFiveMessagesInARowEndTheReadiness(t *testing.T) {
+	for name, breakShop := range map[string]func(*modelShop) (repair func()){
+		"failing calls": (*modelShop).failAll,
+		"a lock":        func(s *modelShop) func() { return s.lock(1) },
+	} {
+		playModel(t, name, 8, func(s *modelShop) {
+			repair := breakShop(s)
+
+			for range 5 {
+				s.wantReady(true)
+				s.send(1, 1)
+				time.Sleep(time.Minute) // Repeats and redeliveries fail meanwhile.
+			}
+
+			for range 60 {
+				s.wantReady(false)
+				time.Sleep(time.Second)
+			}
+
+			repair()
+			time.Sleep(15 * time.Second)
+			s.wantReady(true)
+		})
+	}
+}
+
+func TestOneSKUCannotFillTheMemoryForCopies(t *testing.T) {
+	playModel(t, "40,000 messages", 8, func(s *modelShop) {
+		s.lock(1)
+		s.send(40_000, 1)
+		time.Sleep(2 * time.Second)
+
+		unlock := s.lock(2)
+		waiting := s.send(10, 2)
+		time.Sleep(2 * time.Second)
+
+		s.scheduler.mu.Lock()
+		copied := len(s.scheduler.copies.byBody)
+		s.scheduler.mu.Unlock()
+
+		if copied < 25_000 || copied > 35_000 {
+			s.t.Errorf("%d copies, want about 30,000", copied)
+		}
+
+		unlock()
+		s.wantOrdersWithin(5*time.Second, waiting) // before RocketMQ's first retry
+	})
+}
