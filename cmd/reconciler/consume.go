@@ -57,6 +57,10 @@ func (a *app) consume(cmd *cobra.Command) error {
 
 	err = run(cmd.Context(), loaded.Config, func() { manager.Ready("started") })
 	if errors.Is(err, consumer.ErrMustLeave) {
+		if cmd.Context().Err() != nil {
+			return nil //nolint:nilerr // A signal has come meanwhile, and an exit leaves the group too.
+		}
+
 		err = replaceProcess()
 	}
 

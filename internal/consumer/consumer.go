@@ -1,8 +1,8 @@
 // Package consumer is the built-in order consumer. It passes each message to seckill.place_order, which makes every
 // decision, and acknowledges the message once that call has committed.
 //
-// consumer.go joins and leaves the groups. scheduler.go decides which message is called next, and copies.go remembers
-// the failed ones. orders.go makes a call, and waits out an outage. status.go reports.
+// consumer.go joins and leaves the groups. scheduler.go decides which message is called next. copies.go remembers the
+// failed ones, and repeats.go finds room for them. orders.go makes a call, and waits out an outage. status.go reports.
 package consumer
 
 import (
@@ -75,7 +75,7 @@ func run(ctx context.Context, settings config.Config, started func(), fatal ...e
 	defer stopWorking()
 
 	c := &consumer{
-		orders: orders, scheduler: newScheduler(working, settings.Consumer.Connections, orders.place, status),
+		orders: orders, scheduler: newScheduler(working, settings.Consumer.Connections, orders, status),
 		members: rocketmq.NewMembers(settings.RocketMQ), status: status,
 	}
 

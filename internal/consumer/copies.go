@@ -23,7 +23,7 @@ const (
 	repeatInterval   = 25 * time.Millisecond
 	repeatsPerCommit = 3
 	// maxUnusedPace limits the burst after a quiet time.
-	maxUnusedPace = time.Second
+	maxUnusedPace = 4 * repeatInterval
 )
 
 // messageCopy is a failed message that RocketMQ has too, so losing it only delays the buyer.

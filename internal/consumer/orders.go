@@ -44,6 +44,8 @@ type orders struct {
 	// abandonedCall stops all calls from a call's timeout until a check has passed. A commit that waits for a standby
 	// outlives its connection, so further calls would use up the server's sessions.
 	abandonedCall atomic.Bool
+	// lastOutageAt is when a call last had to wait for PostgreSQL.
+	lastOutageAt atomic.Pointer[time.Time]
 }
 
 func newOrders(c config.Consumer, status *status) (*orders, error) {
@@ -55,7 +57,7 @@ func newOrders(c config.Consumer, status *status) (*orders, error) {
 	return &orders{function: c.Function, db: db, status: status}, nil
 }
 
-// place is a [placeFunc]. It waits out an outage, which would otherwise use up the retries of all messages. Once ctx has
+// place implements [placer]. It waits out an outage, which would otherwise use up the retries of all messages. Once ctx has
 // ended, it begins no further call.
 func (o *orders) place(ctx context.Context, body string, lockWait time.Duration) (string, error) {
 	gotSecondChance := false
@@ -72,6 +74,8 @@ func (o *orders) place(ctx context.Context, body string, lockWait time.Duration)
 		case ctx.Err() != nil:
 			return "", err
 		case o.isOutage(ctx, err):
+			o.lastOutageAt.Store(new(time.Now()))
+
 			if !sleep(ctx, checkInterval) {
 				return "", err
 			}
@@ -81,6 +85,13 @@ func (o *orders) place(ctx context.Context, body string, lockWait time.Duration)
 			return "", err
 		}
 	}
+}
+
+// awaitsService implements [placer]. A waiting call may take that long to fail again.
+func (o *orders) awaitsService() bool {
+	last := o.lastOutageAt.Load()
+
+	return last != nil && time.Since(*last) < checkInterval+2*connectTimeout
 }
 
 func (o *orders) call(ctx context.Context, body string, lockWait time.Duration) (outcome string, _ error) {

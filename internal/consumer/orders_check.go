@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"regexp"
 )
 
 // errSetup marks the errors that only an operator can end.
@@ -34,13 +34,8 @@ func (o *orders) check(ctx context.Context) error {
 		return err
 	}
 
-	if o.abandonedCall.Load() {
-		if o.awaitsStandby(ctx) {
-			o.db.Reset() // The standby may be the new primary by now.
-			return errors.New("commits are waiting for PostgreSQL's synchronous standby: bring it back, or fail over to it. `reconciler doctor` has the details")
-		}
-
-		o.abandonedCall.Store(false)
+	if err := o.checkAbandonedCall(ctx); err != nil {
+		return err
 	}
 
 	if o.awaitsBackfill.Load() {
@@ -50,10 +45,27 @@ func (o *orders) check(ctx context.Context) error {
 	return nil
 }
 
-// awaitsStandby ignores errors, because a login need not be allowed to read pg_stat_activity.
-func (o *orders) awaitsStandby(ctx context.Context) (waits bool) {
-	_ = o.db.QueryRow(ctx, standbySQL, milliseconds(statementTimeout)).Scan(&waits)
-	return waits
+// checkAbandonedCall lets the calls go on, unless a commit is still waiting for a standby.
+func (o *orders) checkAbandonedCall(ctx context.Context) error {
+	if !o.abandonedCall.Load() {
+		return nil
+	}
+
+	var waits bool
+
+	err := o.db.QueryRow(ctx, standbySQL, milliseconds(statementTimeout)).Scan(&waits)
+	if err != nil && !hasState(err, "42501") { // The login need not be allowed to read pg_stat_activity.
+		return fmt.Errorf("PostgreSQL does not answer: %w", err)
+	}
+
+	if waits {
+		o.db.Reset() // The standby may be the new primary by now.
+		return errors.New("commits are waiting for PostgreSQL's synchronous standby: bring it back, or fail over to it. `reconciler doctor` has the details")
+	}
+
+	o.abandonedCall.Store(false)
+
+	return nil
 }
 
 // checkSetup verifies the login, the two functions and their grants.
@@ -87,11 +99,13 @@ func (o *orders) checkSetup(ctx context.Context) error {
 	}
 }
 
+var poolersRefusal = regexp.MustCompile(`authentication failed|not permitted to log in|no such (user|database)`)
+
 // isRefusal reports whether the login, the database or the function's name was refused. PgBouncer has one SQLSTATE for
-// a wrong password and for an outage, so only its text tells them apart.
+// a refusal and for an outage, so only its text tells them apart.
 func isRefusal(err error) bool {
 	if hasState(err, "08P01") {
-		return strings.Contains(serverError(err).Message, "authentication failed")
+		return poolersRefusal.MatchString(serverError(err).Message)
 	}
 
 	return hasState(err, "28", "3D", "42", "22", "0A")

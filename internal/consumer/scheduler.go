@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,16 +12,21 @@ import (
 )
 
 const (
-	// shortLockWait frees a connection soon enough for the buyers of other SKUs.
-	shortLockWait = time.Second
+	// firstLockWait frees a connection soon enough for the buyers of other SKUs.
+	firstLockWait = time.Second
 	// maxStall is how long all connections may be busy with the same calls before that is reported.
 	maxStall = 5 * time.Second
 )
 
 var errHeldBack = errors.New("held back, because the calls for its SKU are timing out")
 
-// placeFunc calls seckill.place_order, and waits at most lockWait for each lock.
-type placeFunc func(ctx context.Context, body string, lockWait time.Duration) (outcome string, err error)
+// placer calls seckill.place_order.
+type placer interface {
+	// place waits at most lockWait for each lock.
+	place(ctx context.Context, body string, lockWait time.Duration) (outcome string, err error)
+	// awaitsService reports whether a call is waiting out an outage.
+	awaitsService() bool
+}
 
 // scheduler shares the connections among the SKUs, which take turns. It has one rule for a failed call: the message
 // goes back to RocketMQ, and a copy is repeated from memory, because RocketMQ's delays soon outlast a buyer's patience.
@@ -29,20 +35,21 @@ type placeFunc func(ctx context.Context, body string, lockWait time.Duration) (o
 // a call, and only the repeats probe it.
 type scheduler struct {
 	ctx         context.Context //nolint:containedctx // Deliveries and timers start calls, and have no context.
-	place       placeFunc
+	orders      placer
 	status      *status
 	connections int
 
-	mu         sync.Mutex
-	skus       map[string]*sku
-	turns      []*sku // the first one is next
-	copies     copies
-	running    int // calls
-	probes     int // running repeats that are likely to wait: patient ones, and those of blocked SKUs
-	patient    int // running repeats that may wait long for a lock
+	mu     sync.Mutex
+	skus   map[string]*sku
+	copies copies
+	// Both lists have every SKU, the longest unserved first. With one list, a busy SKU would decide whose repeat is next.
+	deliveryTurns, repeatTurns []*sku
+
+	running    int              // calls
+	repeating  [repeatKinds]int // those of them that are repeats
 	lastCallAt time.Time
-	wakeUp     *time.Timer // starts the repeats that have become due
-	finished   sync.WaitGroup
+	willWakeUp bool
+	callEnded  sync.Cond
 }
 
 // sku holds the messages of one activity and SKU. Messages that do not name theirs share one.
@@ -51,13 +58,13 @@ type sku struct {
 	waiting []*delivery
 	copies  list.List // of *messageCopy; the first one is next
 	running int
+	windows [repeatKinds]window
 
 	blocked bool
 	decided int // orders and refusals, which show that calls get through
-
-	// repeating counts the running repeats that are not patient. Their limit is 1, plus the successes since the last failure.
-	repeating, successes int
 }
+
+func (k *sku) isIdle() bool { return k.running+len(k.waiting)+k.copies.Len() == 0 }
 
 // delivery is a message for which RocketMQ awaits an answer.
 type delivery struct {
@@ -67,18 +74,9 @@ type delivery struct {
 }
 
 // newScheduler starts no call once ctx has ended.
-func newScheduler(ctx context.Context, connections int, place placeFunc, status *status) *scheduler {
-	s := &scheduler{ctx: ctx, place: place, status: status, connections: connections, skus: map[string]*sku{}, copies: newCopies()}
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	s.wakeUp = time.AfterFunc(repeatInterval, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-
-		s.startCalls()
-	})
+func newScheduler(ctx context.Context, connections int, orders placer, status *status) *scheduler {
+	s := &scheduler{ctx: ctx, orders: orders, status: status, connections: connections, skus: map[string]*sku{}, copies: newCopies()}
+	s.callEnded.L = &s.mu
 
 	return s
 }
@@ -95,11 +93,12 @@ func (s *scheduler) deliver(body string, redelivered bool) <-chan bool {
 	if k == nil {
 		k = &sku{key: key}
 		s.skus[key] = k
-		s.turns = append(s.turns, k)
+		s.deliveryTurns = append(s.deliveryTurns, k)
+		s.repeatTurns = append(s.repeatTurns, k)
 	}
 
 	d := &delivery{body: body, isFirst: !redelivered && !s.copies.has(body), committed: make(chan bool, 1)}
-	if k.blocked {
+	if k.blocked && !s.orders.awaitsService() {
 		s.fail(k, d, errHeldBack)
 	} else {
 		k.waiting = append(k.waiting, d)
@@ -118,7 +117,7 @@ func (s *scheduler) fail(k *sku, d *delivery, err error) {
 
 	s.status.reportRetry(d.body, err, d.isFirst)
 	s.copies.keep(k, d.body, timedOut(err))
-	s.copies.trim(s.turns)
+	s.copies.trim(s.repeatTurns)
 
 	d.committed <- false
 }
@@ -129,26 +128,55 @@ func (s *scheduler) startCalls() {
 		return
 	}
 
-	for passed := 0; s.running < s.connections && passed < len(s.turns); {
-		k := s.turns[0]
-		s.turns = s.turns[1:]
+	s.forgetIdleSKUs()
 
-		if k.running+len(k.waiting)+k.copies.Len() == 0 {
+	for s.running < s.connections {
+		deliveriesWait := slices.ContainsFunc(s.deliveryTurns, func(k *sku) bool { return len(k.waiting) > 0 })
+		startRepeat := func(k *sku) bool { return s.startRepeat(k, deliveriesWait) }
+
+		if !takeTurn(s.repeatTurns, startRepeat) && !takeTurn(s.deliveryTurns, s.startDelivery) {
+			break
+		}
+	}
+
+	if s.copies.bytes > 0 && !s.willWakeUp {
+		s.willWakeUp = true
+		time.AfterFunc(repeatInterval, s.wakeUp)
+	}
+}
+
+// wakeUp starts the repeats that have become due.
+func (s *scheduler) wakeUp() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.willWakeUp = false
+	s.startCalls()
+}
+
+// takeTurn moves the first SKU that starts a call to the end, and reports whether there was one.
+func takeTurn(turns []*sku, start func(*sku) bool) bool {
+	i := slices.IndexFunc(turns, start)
+	if i < 0 {
+		return false
+	}
+
+	served := turns[i]
+	copy(turns[i:], turns[i+1:])
+	turns[len(turns)-1] = served
+
+	return true
+}
+
+func (s *scheduler) forgetIdleSKUs() {
+	for _, k := range s.repeatTurns {
+		if k.isIdle() {
 			delete(s.skus, k.key)
-			continue
-		}
-
-		s.turns = append(s.turns, k)
-		passed++
-
-		if s.startRepeat(k) || s.startDelivery(k) {
-			passed = 0
 		}
 	}
 
-	if s.copies.bytes > 0 {
-		s.wakeUp.Reset(repeatInterval)
-	}
+	s.deliveryTurns = slices.DeleteFunc(s.deliveryTurns, (*sku).isIdle)
+	s.repeatTurns = slices.DeleteFunc(s.repeatTurns, (*sku).isIdle)
 }
 
 func (s *scheduler) startDelivery(k *sku) bool {
@@ -159,62 +187,13 @@ func (s *scheduler) startDelivery(k *sku) bool {
 	d := k.waiting[0]
 	k.waiting = k.waiting[1:]
 
-	s.startCall(k, d.body, shortLockWait, func(err error) {
+	s.startCall(k, d.body, firstLockWait, func(err error) {
 		if err != nil {
 			s.fail(k, d, err)
 			return
 		}
 
 		d.committed <- true
-	})
-
-	return true
-}
-
-// startRepeat leaves half of the connections to the SKUs that are not waiting for anything.
-func (s *scheduler) startRepeat(k *sku) bool {
-	c := s.copies.due(k)
-	if c == nil {
-		return false
-	}
-
-	// A row that others hold for seconds at a time is only won by keeping a place in its queue.
-	mayProbe := s.probes < max(1, s.connections/2)
-	patient := c.timedOut && mayProbe && s.patient < max(1, s.connections/4)
-	probe := patient || k.blocked
-
-	if (probe && !mayProbe) || (!patient && k.repeating > k.successes) {
-		return false
-	}
-
-	lockWait := shortLockWait
-	if patient {
-		lockWait = statementTimeout
-	}
-
-	count := func(change int) {
-		if probe {
-			s.probes += change
-		}
-
-		if patient {
-			s.patient += change
-		} else {
-			k.repeating += change
-		}
-	}
-
-	count(1)
-	s.copies.begin(c)
-
-	s.startCall(k, c.body, lockWait, func(err error) {
-		count(-1)
-		s.copies.end(c, err)
-
-		k.successes++
-		if err != nil {
-			k.successes = 0
-		}
 	})
 
 	return true
@@ -227,8 +206,8 @@ func (s *scheduler) startCall(k *sku, body string, lockWait time.Duration, done 
 	s.lastCallAt = time.Now()
 	decidedBefore := k.decided
 
-	s.finished.Go(func() {
-		outcome, err := s.place(s.ctx, body, lockWait)
+	go func() {
+		outcome, err := s.orders.place(s.ctx, body, lockWait)
 
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -252,7 +231,8 @@ func (s *scheduler) startCall(k *sku, body string, lockWait time.Duration, done 
 		}
 
 		s.startCalls()
-	})
+		s.callEnded.Broadcast()
+	}()
 }
 
 // block fails the waiting deliveries, or they would fill the library's buffers and keep other SKUs' messages out.
@@ -280,9 +260,10 @@ func (s *scheduler) checkProgress() error {
 
 // drain waits for the running calls. The scheduler's context must have ended.
 func (s *scheduler) drain() {
-	s.mu.Lock() // Whoever is starting a call has not seen the end of the context.
-	s.wakeUp.Stop()
-	s.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	s.finished.Wait()
+	for s.running > 0 {
+		s.callEnded.Wait()
+	}
 }

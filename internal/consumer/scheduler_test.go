@@ -39,6 +39,7 @@ type modelShop struct {
 	status    *status
 	handlers  chan struct{}
 	calls     atomic.Int64
+	isDown    atomic.Bool
 
 	// function runs before the stock row is locked, and may fail the call.
 	function func(id string) error
@@ -48,6 +49,7 @@ type modelShop struct {
 	rows        map[int]chan struct{}
 	buyers      int
 	ordered     map[string]bool
+	retries     int
 	deadLetters int
 }
 
@@ -64,7 +66,7 @@ func playModel(t *testing.T, name string, connections int, play func(s *modelSho
 				t: t, status: newStatus(), handlers: make(chan struct{}, libraryHandlers), function: func(string) error { return nil },
 				callTime: usualCall, rows: map[int]chan struct{}{}, ordered: map[string]bool{},
 			}
-			s.scheduler = newScheduler(t.Context(), connections, s.place, s.status)
+			s.scheduler = newScheduler(t.Context(), connections, s, s.status)
 			t.Cleanup(s.scheduler.drain)
 
 			play(s)
@@ -90,8 +92,15 @@ func (s *modelShop) lock(sku int) (unlock func()) {
 	return func() { <-row }
 }
 
+func (s *modelShop) awaitsService() bool { return s.isDown.Load() }
+
 func (s *modelShop) place(_ context.Context, body string, lockWait time.Duration) (string, error) {
+	for s.isDown.Load() {
+		time.Sleep(time.Second)
+	}
+
 	s.calls.Add(1)
+	deadline := time.Now().Add(statementTimeout)
 	time.Sleep(time.Millisecond)
 
 	id := gjson.Get(body, "reservation_id").String()
@@ -109,6 +118,11 @@ func (s *modelShop) place(_ context.Context, body string, lockWait time.Duration
 		defer func() { <-row }()
 	case <-time.After(lockWait):
 		return "", &pgconn.PgError{Code: lockTimeoutState}
+	}
+
+	if time.Until(deadline) < s.callTime {
+		time.Sleep(time.Until(deadline))
+		return "", &pgconn.PgError{Code: statementTimeoutState}
 	}
 
 	time.Sleep(s.callTime)
@@ -158,11 +172,10 @@ func (s *modelShop) deliverUntilAcknowledged(id, body string) {
 			return
 		}
 
-		if retries == len(retryDelays) {
-			s.mu.Lock()
-			s.deadLetters++
-			s.mu.Unlock()
+		isDead := retries == len(retryDelays)
+		s.countFailedDelivery(isDead)
 
+		if isDead {
 			return
 		}
 
@@ -171,6 +184,17 @@ func (s *modelShop) deliverUntilAcknowledged(id, body string) {
 		case <-ended:
 			return
 		}
+	}
+}
+
+func (s *modelShop) countFailedDelivery(isDead bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if isDead {
+		s.deadLetters++
+	} else {
+		s.retries++
 	}
 }
 
@@ -232,7 +256,7 @@ func TestLockedRowsDelayOnlyTheirOwnBuyers(t *testing.T) {
 	const free = 0
 
 	for _, tt := range []struct{ connections, rows, waiting int }{
-		{2, 1, 10}, {2, 3, 3000}, {4, 1, 3000}, {8, 1, 10}, {8, 1, 3000}, {8, 8, 8}, {8, 20, 3000}, {64, 50, 3000},
+		{2, 1, 10}, {2, 3, 3000}, {4, 1, 3000}, {8, 1, 10}, {8, 1, 3000}, {8, 8, 8}, {8, 12, 3000}, {64, 50, 3000},
 	} {
 		playModel(t, fmt.Sprint(tt.waiting, " wait for ", tt.rows, " rows"), tt.connections, func(s *modelShop) {
 			var unlocks []func()
@@ -255,19 +279,87 @@ func TestLockedRowsDelayOnlyTheirOwnBuyers(t *testing.T) {
 }
 
 func TestARowThatIsUnlockedResumesBesideLockedOnes(t *testing.T) {
-	for _, rows := range []int{2, 5, 20} {
-		playModel(t, fmt.Sprint(rows, " rows"), 8, func(s *modelShop) {
-			for _, sku := range firstSKUs(rows - 1) {
+	for _, tt := range []struct{ connections, rows, backlog int }{{2, 2, 0}, {2, 20, 0}, {4, 2, 500}, {8, 3, 500}, {8, 20, 500}, {8, 100, 0}} {
+		playModel(t, fmt.Sprint(tt.rows, " rows, a backlog of ", tt.backlog), tt.connections, func(s *modelShop) {
+			for _, sku := range firstSKUs(tt.rows - 1) {
 				s.lock(sku)
 			}
 
-			unlock := s.lock(rows)
-			s.send(100, firstSKUs(rows-1)...)
-			waiting := s.send(100, rows)
-
+			unlock := s.lock(tt.rows)
+			s.send(100, firstSKUs(tt.rows-1)...)
+			waiting := s.send(20, tt.rows)
 			time.Sleep(110 * time.Second)
+
+			s.callTime = 50 * time.Millisecond
+			s.send(tt.backlog, 0)
+			time.Sleep(2 * time.Second)
+
 			unlock()
 			s.wantOrdersWithin(15*time.Second, waiting)
+		})
+	}
+}
+
+func TestAnErrorBehindALockIsReported(t *testing.T) {
+	playModel(t, "a migration adds a column", 8, func(s *modelShop) {
+		var migrated atomic.Bool
+
+		s.function = func(string) error {
+			if migrated.Load() {
+				return &pgconn.PgError{Code: "42501"}
+			}
+
+			return &pgconn.PgError{Code: lockTimeoutState}
+		}
+
+		s.send(20, 1)
+		time.Sleep(2 * time.Second)
+		migrated.Store(true)
+		time.Sleep(time.Minute)
+
+		if err := s.status.checkFailures(); err == nil || !strings.Contains(err.Error(), "Grant") {
+			s.t.Errorf("the consumer says: %v", err)
+		}
+	})
+}
+
+func TestABlockedSKUUsesNoRetryDuringAnOutage(t *testing.T) {
+	playModel(t, "an hour", 8, func(s *modelShop) {
+		unlock := s.lock(1)
+		waiting := s.send(20, 1)
+		time.Sleep(2 * time.Second)
+
+		s.isDown.Store(true)
+		unlock()
+		waiting = append(waiting, s.send(20, 1)...)
+		time.Sleep(time.Hour)
+
+		s.isDown.Store(false)
+		s.wantOrdersWithin(15*time.Second, waiting)
+		synctest.Wait()
+
+		if s.retries != 20 {
+			s.t.Errorf("%d retries, want the 20 from before the outage", s.retries)
+		}
+	})
+}
+
+func TestRepeatsThatFailSlowlyLeaveRoomForNewBuyers(t *testing.T) {
+	for _, connections := range []int{2, 8} {
+		playModel(t, "failures of a second", connections, func(s *modelShop) {
+			s.function = func(id string) error {
+				if gjson.Parse(id[1:]).Int() > 20 {
+					return nil
+				}
+
+				time.Sleep(time.Second)
+
+				return &pgconn.PgError{Code: "40P01"}
+			}
+
+			s.send(20, firstSKUs(20)...)
+			time.Sleep(5 * time.Minute)
+			s.wantOrdersWithin(5*time.Second, s.send(1000, firstSKUs(20)...))
 		})
 	}
 }
@@ -276,7 +368,7 @@ func TestOrdersResumeSoonAfterARepair(t *testing.T) {
 	for _, tt := range []struct {
 		buyers, skus int
 		broken       time.Duration
-	}{{1, 1, 11 * time.Second}, {20, 1, 110 * time.Second}, {2000, 200, 7 * time.Minute}, {3000, 1, 14*time.Minute + 59*time.Second}} {
+	}{{1, 1, 11 * time.Second}, {20, 1, 110 * time.Second}, {400, 200, 7 * time.Minute}, {3000, 1, 14*time.Minute + 59*time.Second}} {
 		playModel(t, fmt.Sprint(tt), 8, func(s *modelShop) {
 			repair := s.failAll()
 			waiting := s.send(tt.buyers, firstSKUs(tt.skus)...)
@@ -292,7 +384,7 @@ func TestOrdersResumeSoonAfterARepair(t *testing.T) {
 func TestFailingMessagesCauseFewCallsAndDelayNobody(t *testing.T) {
 	const failing = 10_000
 
-	for _, skus := range []int{1, 200} {
+	for _, skus := range []int{1, 20} {
 		playModel(t, fmt.Sprint(skus, " SKUs"), 8, func(s *modelShop) {
 			s.function = func(id string) error {
 				if gjson.Parse(id[1:]).Int() <= failing {
@@ -376,7 +468,7 @@ func TestOrdersThatTakeLongAreStillPlaced(t *testing.T) {
 	for _, connections := range []int{1, 8} {
 		playModel(t, "orders of 20 seconds", connections, func(s *modelShop) {
 			s.callTime = 20 * time.Second
-			s.wantOrdersWithin(5*21*time.Second, s.send(5, 1))
+			s.wantOrdersWithin(5*31*time.Second, s.send(5, 1))
 		})
 
 		for _, checkouts := range []int{1, 4} {

@@ -169,14 +169,18 @@ func advice(err error) string {
 	return cmp.Or(adviceByState[serverError(err).Code], "PostgreSQL's log has the cause.")
 }
 
-// reportRetry leaves out PostgreSQL's text, which can quote the user id.
 func (s *status) reportRetry(body string, err error, isFirst bool) {
+	s.reportFailure(body, err)
 	s.messages.WithLabelValues(outcomeRetry).Inc()
 
 	if isFirst {
-		s.lastFailure.Store(&err)
 		s.failuresInARow.Add(1)
 	}
+}
+
+// reportFailure leaves out PostgreSQL's text, which can quote the user id.
+func (s *status) reportFailure(body string, err error) {
+	s.lastFailure.Store(&err)
 
 	s.retryLog.Do(func() {
 		cause := serverError(err)
