@@ -163,7 +163,7 @@ var adviceByState = map[string]string{
 
 func advice(err error) string {
 	if errors.Is(err, errHeldBack) {
-		return "It was not called, because the calls for its SKU are timing out. " + lockAdvice
+		return "The calls for a SKU are timing out, so its messages are held back. " + lockAdvice
 	}
 
 	return cmp.Or(adviceByState[serverError(err).Code], "PostgreSQL's log has the cause.")
