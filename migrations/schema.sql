@@ -755,22 +755,22 @@ BEGIN
 END $$;
 
 -- A new claim for the message. A custom message may lack the four bucket fields, or use their names for something else.
--- In force since 00660_place_order.sql.
-CREATE FUNCTION seckill.message_claim(message jsonb, outcome text, reason text) RETURNS seckill.reservation_claim
+-- It accepts what parse_scope() does. A pattern without capturing groups is many times faster.
+-- In force since 00690_cheaper_place_order.sql.
+CREATE OR REPLACE FUNCTION seckill.message_claim(message jsonb, outcome text, reason text) RETURNS seckill.reservation_claim
 LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
-    claim seckill.reservation_claim;
+    activity CONSTANT text := message ->> 'activity_id';
+    sku      CONSTANT text := message ->> 'sku_id';
+    version  CONSTANT text := message ->> 'activity_version';
+    bucket   CONSTANT text := message ->> 'bucket_id';
 BEGIN
-    claim.reservation_id := message ->> 'reservation_id';
-    claim.outcome := outcome;
-    claim.reason := reason;
-
-    SELECT * INTO claim.activity_id, claim.sku_id, claim.activity_version, claim.bucket_id
-    FROM parse_scope('a:' || (message ->> 'activity_id') || ':s:' || (message ->> 'sku_id')
-                     || ':v:' || (message ->> 'activity_version') || ':b:' || (message ->> 'bucket_id'));
-    RETURN claim;
-EXCEPTION WHEN invalid_parameter_value THEN
-    RETURN claim;
+    IF activity || ':' || sku || ':' || version || ':' || bucket ~ '^[A-Za-z0-9_.-]+:[A-Za-z0-9_.-]+:(?:0|[1-9][0-9]*):(?:0|[1-9][0-9]*)$'
+       AND greatest(length(activity), length(sku)) <= 128 AND greatest(length(version), length(bucket)) <= 16 THEN
+        RETURN ROW(message ->> 'reservation_id', outcome, activity, sku, version::bigint, bucket::bigint,
+                   NULL, NULL, reason, NULL, NULL)::seckill.reservation_claim;
+    END IF;
+    RETURN ROW(message ->> 'reservation_id', outcome, NULL, NULL, NULL, NULL, NULL, NULL, reason, NULL, NULL)::seckill.reservation_claim;
 END $$;
 
 -- Finds an order that no claim proves: the backfill skips expired sales, and a disabled trigger claims nothing.
@@ -791,20 +791,36 @@ EXCEPTION WHEN SQLSTATE 'SK013' THEN
 END $$;
 
 -- Claims the reservation for an order. Returns NULL if the order may be created, and otherwise the result of place_order().
--- In force since 00660_place_order.sql.
-CREATE FUNCTION seckill.place_order_claim(message jsonb) RETURNS text
+-- In force since 00690_cheaper_place_order.sql.
+CREATE OR REPLACE FUNCTION seckill.place_order_claim(message jsonb) RETURNS text
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET enable_seqscan = off SET jit = off AS $$
 DECLARE
     reservation CONSTANT text := message ->> 'reservation_id';
-    unfinished  CONSTANT regclass := (SELECT relation FROM order_table WHERE backfilled_at IS NULL LIMIT 1);
+    unfinished  regclass;
+    claim       CONSTANT reservation_claim := message_claim(message, 'ORDER', NULL);
     in_force    record;
+    progress    text; -- an assignment costs less than PERFORM
 BEGIN
+    -- Most messages are new, and this one statement does for them what the rest does for any message.
+    INSERT INTO reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id)
+    SELECT reservation, 'ORDER', claim.activity_id, claim.sku_id, claim.activity_version, claim.bucket_id
+    WHERE NOT EXISTS (SELECT FROM order_table WHERE backfilled_at IS NULL)
+    ON CONFLICT (reservation_id) DO NOTHING;
+    IF FOUND THEN
+        IF current_setting('synchronous_commit') <> 'on' THEN
+            PERFORM commit_durably();
+        END IF;
+        progress := set_config('seckill.order_progress', 'claimed ' || reservation, true);
+        RETURN NULL;
+    END IF;
+
+    unfinished := (SELECT relation FROM order_table WHERE backfilled_at IS NULL LIMIT 1);
     IF unfinished IS NOT NULL THEN
         RAISE EXCEPTION 'no order can be placed until the backfill of % is complete, because a duplicate could go unnoticed', unfinished
             USING ERRCODE = 'SK010', HINT = format('Run CALL seckill.backfill_order_fence(%L).', unfinished);
     END IF;
 
-    in_force := claim_once(message_claim(message, 'ORDER', NULL));
+    in_force := claim_once(claim);
     IF in_force.won THEN
         RETURN NULL;
     ELSIF in_force.outcome <> 'ORDER' THEN
@@ -849,8 +865,8 @@ END $$;
 -- Returns ordered, refused, duplicate or too_late. If the call commits, acknowledge the message; otherwise retry it.
 -- The shop's function runs with the caller's privileges and search path. Its name is text, because a prepared
 -- statement would keep a regproc's OID after the function is dropped and created again.
--- In force since 00660_place_order.sql.
-CREATE FUNCTION seckill.place_order(message jsonb, function_name text) RETURNS text
+-- In force since 00690_cheaper_place_order.sql.
+CREATE OR REPLACE FUNCTION seckill.place_order(message jsonb, function_name text) RETURNS text
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
     reservation   CONSTANT text := message ->> 'reservation_id';
@@ -870,6 +886,11 @@ BEGIN
     END IF;
 
     EXECUTE format('SELECT %s($1)', shop_function) USING message;
+
+    -- In the usual case, place_order_confirm() would have nothing to do.
+    IF current_setting('seckill.order_progress', true) = 'ordered ' || reservation AND current_setting('synchronous_commit') = 'on' THEN
+        RETURN 'ordered';
+    END IF;
 
     IF NOT seckill.place_order_confirm(reservation) THEN
         RAISE EXCEPTION '% has neither refused nor created an order for reservation %, so its writes are undone', shop_function, reservation
@@ -978,14 +999,15 @@ BEGIN
                OR s.subenabled AND EXISTS (SELECT FROM reservation_claim WHERE reservation_id = reservation COLLATE "C" AND outcome = 'ORDER')));
 END $$;
 
--- In force since 00016_order_trigger.sql.
-CREATE FUNCTION seckill.renumber_claim(reservation text, order_number text) RETURNS void
+-- Changes a claim's order number. It avoids outcome = 'ORDER' for the same reason as complete_claim().
+-- In force since 00690_cheaper_place_order.sql.
+CREATE OR REPLACE FUNCTION seckill.renumber_claim(reservation text, order_number text) RETURNS void
 LANGUAGE plpgsql VOLATILE AS $$
 BEGIN
     -- Not as a SET clause of the function, which takes a superuser to write.
     PERFORM set_config('seckill.renumbering', 'on', true);
     UPDATE reservation_claim SET order_id = order_number
-    WHERE reservation_id = reservation COLLATE "C" AND outcome = 'ORDER' AND order_id IS DISTINCT FROM order_number;
+    WHERE reservation_id = reservation COLLATE "C" AND outcome NOT IN ('FENCED', 'REJECTED') AND order_id IS DISTINCT FROM order_number;
     PERFORM set_config('seckill.renumbering', 'off', true);
 END $$;
 
@@ -1015,27 +1037,31 @@ BEGIN
     END LOOP;
 END $$;
 
--- Makes the claim of an order that was just inserted, or refuses the order.
--- In force since 00016_order_trigger.sql.
-CREATE FUNCTION seckill.claim_order(claim seckill.reservation_claim) RETURNS void
+-- Makes the claim of an order that was just inserted, or refuses the order. seckill.order_progress only says which
+-- statement to try first, so a wrong value cannot get an order past a fence.
+-- In force since 00690_cheaper_place_order.sql.
+CREATE OR REPLACE FUNCTION seckill.claim_order(claim seckill.reservation_claim) RETURNS void
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    in_force record := claim_once(claim);
+    in_force record;
+    progress text := current_setting('seckill.order_progress', true);
 BEGIN
+    IF progress = 'claimed ' || claim.reservation_id THEN
+        IF complete_claim(claim) THEN
+            progress := set_config('seckill.order_progress', 'ordered ' || claim.reservation_id, true);
+            RETURN;
+        END IF;
+    END IF;
+
+    in_force := claim_once(claim);
     IF in_force.outcome <> 'ORDER' THEN
         RAISE EXCEPTION 'reservation % is %: no order can be created for it', claim.reservation_id, in_force.outcome
             USING ERRCODE = 'SK001', HINT = 'Create nothing, mark the reservation REJECTED and acknowledge the message.';
     END IF;
     IF in_force.order_id IS NULL THEN
-        -- A claim that was made before the order had an id.
-        UPDATE reservation_claim AS c
-        SET order_id = claim.order_id,
-            activity_id = coalesce(c.activity_id, claim.activity_id),
-            sku_id = coalesce(c.sku_id, claim.sku_id),
-            activity_version = coalesce(c.activity_version, claim.activity_version),
-            bucket_id = coalesce(c.bucket_id, claim.bucket_id),
-            user_id = coalesce(c.user_id, claim.user_id)
-        WHERE c.reservation_id = claim.reservation_id AND c.order_id IS NULL;
+        IF complete_claim(claim) THEN
+            RETURN;
+        END IF;
         SELECT c.order_id INTO in_force.order_id FROM reservation_claim AS c WHERE c.reservation_id = claim.reservation_id;
     END IF;
     IF in_force.order_id IS DISTINCT FROM claim.order_id THEN
@@ -2441,7 +2467,7 @@ END $$;
 
 -- A claim's outcome is immutable, except in fence_missing_orders(). Its empty columns may be filled in, its user id
 -- may be cleared, and its order number follows the order through renumber_claim().
--- In force since 00480_rolled_back_orders.sql.
+-- In force since 00690_cheaper_place_order.sql.
 CREATE OR REPLACE FUNCTION seckill.guard_claim() RETURNS trigger
 LANGUAGE plpgsql SET search_path = seckill, pg_temp AS $$
 BEGIN
@@ -2456,13 +2482,6 @@ BEGIN
         RAISE EXCEPTION 'the claim of reservation % may be deleted by seckill.purge_claims() alone', OLD.reservation_id
             USING ERRCODE = 'restrict_violation';
     END IF;
-    IF applying_replication() THEN
-        RETURN NEW; -- the publisher's guard has passed it
-    END IF;
-    IF current_setting('seckill.fencing_missing_orders', true) = 'on'
-       AND (OLD.outcome, NEW.outcome, NEW.reservation_id) = ('ORDER', 'FENCED', OLD.reservation_id) THEN
-        RETURN NEW;
-    END IF;
     IF (NEW.reservation_id, NEW.outcome, NEW.reason, NEW.claimed_by, NEW.claimed_at) IS DISTINCT FROM
        (OLD.reservation_id, OLD.outcome, OLD.reason, OLD.claimed_by, OLD.claimed_at)
        OR NEW.order_id IS DISTINCT FROM coalesce(OLD.order_id, NEW.order_id)
@@ -2472,6 +2491,14 @@ BEGIN
        OR NEW.activity_version IS DISTINCT FROM coalesce(OLD.activity_version, NEW.activity_version)
        OR NEW.bucket_id IS DISTINCT FROM coalesce(OLD.bucket_id, NEW.bucket_id)
        OR coalesce(NEW.user_id <> OLD.user_id, false) THEN
+        -- The exceptions come last, because each order through place_order() updates its claim.
+        IF applying_replication() THEN
+            RETURN NEW; -- the publisher's guard has passed it
+        END IF;
+        IF current_setting('seckill.fencing_missing_orders', true) = 'on'
+           AND (OLD.outcome, NEW.outcome, NEW.reservation_id) = ('ORDER', 'FENCED', OLD.reservation_id) THEN
+            RETURN NEW;
+        END IF;
         RAISE EXCEPTION 'the claim of reservation % is final', OLD.reservation_id
             USING ERRCODE = 'restrict_violation';
     END IF;
@@ -2593,6 +2620,23 @@ BEGIN
         FOR NO KEY UPDATE SKIP LOCKED));
     GET DIAGNOSTICS placed = ROW_COUNT;
     RETURN placed;
+END $$;
+
+-- Gives an order's number and columns to a claim that was made before the order. Returns whether there was such a claim.
+-- With outcome = 'ORDER', a plan made while the table is small would read all of the index reservation_claim_ordered.
+-- In force since 00690_cheaper_place_order.sql.
+CREATE FUNCTION seckill.complete_claim(claim seckill.reservation_claim) RETURNS boolean
+LANGUAGE plpgsql VOLATILE AS $$
+BEGIN
+    UPDATE reservation_claim AS c
+    SET order_id = claim.order_id,
+        activity_id = coalesce(c.activity_id, claim.activity_id),
+        sku_id = coalesce(c.sku_id, claim.sku_id),
+        activity_version = coalesce(c.activity_version, claim.activity_version),
+        bucket_id = coalesce(c.bucket_id, claim.bucket_id),
+        user_id = coalesce(c.user_id, claim.user_id)
+    WHERE c.reservation_id = claim.reservation_id AND c.outcome NOT IN ('FENCED', 'REJECTED') AND c.order_id IS NULL;
+    RETURN FOUND;
 END $$;
 
 -- ======== Which PostgreSQL decides ========
