@@ -226,7 +226,7 @@ fencer:
   pass_limit: 30s
   # Maximum reservations per pass, across all buckets.
   pass_items: 50000
-  # Time after the last send attempt before a message can count as absent.
+  # Time after the last send before a message counts as absent. 10s: the early resend waits 2s.
   # Reloadable.
   settle: 10s
   # Delay before rechecking a reservation that the scanner has not sent yet.

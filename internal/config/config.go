@@ -346,7 +346,7 @@ type Scanner struct {
 // Fencer is how expired reservations are settled.
 type Fencer struct {
 	Pass `yaml:",inline"`
-	// Time after the last send attempt before a message can count as absent.
+	// Time after the last send before a message counts as absent. 10s: the early resend waits 2s.
 	Settle time.Duration `yaml:"settle" reload:"yes"`
 	// Delay before rechecking a reservation that the scanner has not sent yet.
 	Recheck time.Duration `yaml:"recheck" reload:"yes"`

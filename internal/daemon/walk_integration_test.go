@@ -175,7 +175,9 @@ func TestBuyersWaitUntilTheConsumerHasPassedTheirMessages(t *testing.T) {
 func TestABacklogCostsNoSearch(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
-		c.Fencer.FirstLook, c.Fencer.Settle, c.Fencer.BackoffMax = time.Millisecond, time.Hour, time.Hour
+		c.Fencer.FirstLook = time.Millisecond
+		c.Fencer.Settle = time.Hour
+		c.Fencer.BackoffMax = time.Hour
 	})
 	s.queued(20, time.Second)
 	metrics := telemetry.NewMetrics("test")

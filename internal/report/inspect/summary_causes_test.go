@@ -54,7 +54,8 @@ func TestImpactDecidesWhoIsNotified(t *testing.T) {
 	noBroker := func(f *facts) { f.RocketMQErr = errors.New("refused") }
 	noPostgres := func(f *facts) { f.postgresDown = true }
 	lookPaused := func(f *facts) {
-		f.jobs, f.seen.Waits = []pgstore.Job{{Name: worker.JobEarlyRecovery, Paused: true}}, nil
+		f.jobs = []pgstore.Job{{Name: worker.JobEarlyRecovery, Paused: true}}
+		f.seen.Waits = nil
 	}
 	queue := func(g worker.Group) func(*facts) {
 		return func(f *facts) { f.addWait(worker.WaitQueued, "", 2*time.Minute, g) }

@@ -26,7 +26,8 @@ func TestTheWalkSharesItsRoundTrips(t *testing.T) {
 	scopes := s.create(n, 1)
 	stack, c := stacktest.Shared(t), config.Default()
 	c.Mode, c.Redis.Addrs, c.Postgres.URL = config.ModeAct, []string{stack.Redis().Addr()}, s.url
-	c.RocketMQ.NameServers, c.Fencer.FirstLook = []string{stack.NameServer().Addr()}, time.Nanosecond
+	c.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
+	c.Fencer.FirstLook = time.Nanosecond
 	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = stacktest.Topic(t, stack, 1)
 	saletest.Patient(&c)
 	d, err := daemon.Open(t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
