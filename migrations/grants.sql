@@ -95,6 +95,7 @@ GRANT INSERT, SELECT, UPDATE ON seckill.server_designation TO seckill_operator;
 GRANT SELECT ON seckill.server_designation TO seckill_daemon;
 GRANT INSERT, SELECT, UPDATE ON seckill.server_identity TO seckill_daemon, seckill_operator;
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.stock_supply TO seckill_daemon, seckill_operator;
+GRANT INSERT, SELECT, UPDATE ON seckill.stock_tally TO seckill_daemon, seckill_operator;
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.task_proposal TO seckill_daemon, seckill_operator;
 GRANT INSERT, SELECT ON seckill.user_hash_key TO seckill_daemon, seckill_operator;
 GRANT INSERT, SELECT, UPDATE ON seckill.version_account TO seckill_daemon, seckill_operator;

@@ -500,6 +500,8 @@ CREATE TABLE seckill.scope_allocation (
     stock_layout text,
     repaid_from_row bigint NOT NULL DEFAULT 0,
     left_out bigint NOT NULL DEFAULT 0,
+    written_off bigint NOT NULL DEFAULT 0,
+    taken_unasked bigint NOT NULL DEFAULT 0,
     CONSTRAINT scope_allocation_pkey PRIMARY KEY (activity_id, sku_id, activity_version),
     CONSTRAINT scope_allocation_activity_version_check CHECK (activity_version >= 0 AND activity_version <= '9007199254740991'::bigint),
     CONSTRAINT scope_allocation_allocated_check CHECK (allocated >= 0),
@@ -563,6 +565,17 @@ CREATE INDEX stock_supply_version ON seckill.stock_supply USING btree (activity_
 CREATE TRIGGER put_back_only_withheld BEFORE INSERT ON seckill.stock_supply FOR EACH ROW WHEN (new.kind = 'withheld'::text AND new.amount > 0) EXECUTE FUNCTION seckill.put_back_only_withheld();
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.stock_supply TO seckill_daemon;
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.stock_supply TO seckill_operator;
+
+CREATE TABLE seckill.stock_tally (
+    activity_id text NOT NULL,
+    sku_id text NOT NULL,
+    activity_version bigint NOT NULL,
+    units bigint NOT NULL,
+    free_only boolean NOT NULL,
+    CONSTRAINT stock_tally_pkey PRIMARY KEY (activity_id, sku_id, activity_version)
+);
+GRANT INSERT, SELECT, UPDATE ON seckill.stock_tally TO seckill_daemon;
+GRANT INSERT, SELECT, UPDATE ON seckill.stock_tally TO seckill_operator;
 
 CREATE TABLE seckill.suspended_evidence (
     only_row boolean NOT NULL DEFAULT true,

@@ -56,10 +56,13 @@ func (k *skuReading) offerOf(v Version) (stockcount.Offer, *scopeReading) {
 func tooManyOffered(k *skuReading) (out []contradiction) {
 	for _, v := range k.SKU.Versions {
 		o, at := k.offerOf(v)
-		unasked := o.Plan(k.returns, ledger.Permission{})
 		if at == nil {
 			continue
 		}
+
+		// Units that cancelled orders hold are not on sale, and reselling writes them off before it returns them.
+		unasked := o.Plan(k.returns, ledger.Permission{Returning: o.Holding})
+		unasked.Followed -= min(unasked.WrittenOff, 0)
 		if unasked.Lacks() == 0 {
 			out = slices.Concat(out, hiddenPayments(at, o), negativeFree(at, o))
 			continue
@@ -85,7 +88,7 @@ func tooManyOffered(k *skuReading) (out []contradiction) {
 		case unasked.TooMany == 0 && k.follows && o.Unknown == 0:
 			c.unasked, c.severity, c.message = true, SeverityInfo, c.message+"; a repair withholds them"
 		case unasked.Repaid() > 0:
-		case o.Plan(k.returns, ledger.Permission{Book: true}).TooMany == 0:
+		case o.Plan(k.returns, ledger.Permission{Book: true, Returning: o.Holding}).TooMany == 0:
 			k.leaveToReselling(&c, v)
 		}
 		out = append(out, c)
@@ -130,6 +133,7 @@ func tooFewOffered(k *skuReading) (out []contradiction) {
 		unasked, followed := o.Plan(k.returns, ledger.Permission{}), o.Plan(k.returns, ledger.Permission{Grant: true})
 		taken, more := unasked.TooFew, followed.Unoffered(unasked)
 		switch {
+		case o.LacksRow && o.Offered() == 0: // a view that groups the free units has no row once they are sold
 		case o.LacksRow && k.onSale(v) != nil:
 			out = append(out, contradiction{
 				check: CheckOffersTooFew, scope: k.onSale(v).Scope, cause: CauseNoStockRow,

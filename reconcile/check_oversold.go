@@ -61,22 +61,19 @@ func oversold(chain ledger.Chain, at *scopeReading) contradiction {
 		of = fmt.Sprintf("versions %d to %d, which rolls have joined and which have", chain[0].Number, chain.Last().Number)
 	}
 	return contradiction{
-		check: CheckOversold, scope: at.Scope, cause: "active", lo: -chain.Room(), hi: -chain.Room(), raise: raiseOf(chain, at),
+		check: CheckOversold, scope: at.Scope, cause: "active", lo: -chain.Room(), hi: -chain.Room(), covered: coveredExcessOf(chain),
 		message: fmt.Sprintf("%d active orders of %s %d units", chain.Active(), of, chain.Stock()),
 		pg:      map[string]any{"active": chain.Active(), "allocated": chain.Stock()},
 	}
 }
 
-// quotaRaise is a stock adjustment that would end an oversale.
-type quotaRaise struct{ quota, units, paidAfterRolls int64 }
+// coveredExcess is an oversale whose goods the shop has, provided that late payments explain it.
+type coveredExcess struct{ quota, orders, paidAfterRolls int64 }
 
-// raiseOf is nil unless the version can still get stock, and the shop has the units even if the orders have deducted none.
-func raiseOf(chain ledger.Chain, at *scopeReading) *quotaRaise {
-	last := chain.Last()
-	takesStock := at.Scope.Version == last.Number && last.Successor == 0 && !at.Closed()
-	if !takesStock || !chain.ShowsFree() || chain.WholeRow(last.Number).Free() < -chain.Room() {
+func coveredExcessOf(chain ledger.Chain) *coveredExcess {
+	if !chain.CoversExcess() {
 		return nil
 	}
 
-	return &quotaRaise{quota: chain.Stock(), units: -chain.Room(), paidAfterRolls: chain.PaidAfterRolls()}
+	return &coveredExcess{quota: chain.Stock(), orders: -chain.Room(), paidAfterRolls: chain.PaidAfterRolls()}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -14,12 +15,47 @@ import (
 const (
 	coveredByRoll = "a later version provides the units of orders that were paid after the roll"
 	coveredByRow  = "a later round has replaced this version, and the stock row covers its late payments, provided that each has deducted its unit"
+	beyondQuota   = "late payments exceed the quota, and the stock table has their goods"
 )
 
 // excuseRepaidOrders excuses the late payments of rolled versions, whose units a later version provides.
 func (c reconciliation) excuseRepaidOrders() {
 	excused := c.excuseLatePayments(coveredByRoll, func(s Scope) bool { return c.report.repaid[s] })
 	if len(excused) > 0 {
+		c.report.finish(time.Now())
+	}
+}
+
+// excuseBeyondQuota excuses the oversales that the shop has the goods for, that late payments explain in full, and that no buyer
+// can enlarge. Those payments still get the next free units.
+func (c reconciliation) excuseBeyondQuota() {
+	paidLate := map[reservation.VersionID]int64{}
+	_, late := c.lateFindings()
+	for _, query := range late {
+		paidLate[query.Scope.VersionID()]++
+	}
+
+	sells := map[reservation.VersionID]bool{}
+	for _, row := range c.report.Scopes {
+		if !row.soldOut() && !c.report.closed[row.Scope] {
+			sells[row.Reservation().VersionID()] = true
+		}
+	}
+
+	covered := map[reservation.VersionID]bool{}
+	for i := range c.report.Findings {
+		f := &c.report.Findings[i]
+		version := f.Scope.Reservation().VersionID()
+		if f.covered != nil && !sells[version] && f.covered.orders <= paidLate[version]+f.covered.paidAfterRolls {
+			covered[version] = true
+			f.cause = texts.CauseBeyondQuota
+			f.addEvidence(map[string]any{texts.EvidenceQuota: f.covered.quota, texts.EvidenceQuotaNeeded: f.covered.quota + f.covered.orders})
+			f.excuse(beyondQuota)
+		}
+	}
+
+	if len(covered) > 0 {
+		c.excuseLatePayments(beyondQuota, func(s Scope) bool { return covered[s.Reservation().VersionID()] })
 		c.report.finish(time.Now())
 	}
 }
@@ -57,7 +93,7 @@ func (c reconciliation) versionsLackingUnits() (versions []reservation.VersionID
 	}
 
 	for _, f := range c.report.Findings {
-		if f.Check == CheckOversold {
+		if f.Check == CheckOversold && f.Severity.Drift() {
 			versions = append(versions, f.Scope.Reservation().VersionID())
 		}
 	}
@@ -114,4 +150,10 @@ func (f *Finding) excuse(note string) {
 	f.inProgress = f.Check != CheckOversold // [Report.explain] would count an oversale as one more waiting order
 	f.Severity = SeverityInfo
 	f.Message += "; " + note
+	f.noTask = true
+
+	f.addEvidence(map[string]any{texts.EvidenceCovered: true})
+	if f.Stands() {
+		f.Repair = Repair{Kind: RepairNone, State: RepairStateNone, Detail: f.ownAdvice()}
+	}
 }

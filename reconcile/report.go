@@ -145,7 +145,7 @@ type Finding struct {
 	noTask  bool   // its task comes from the job `returns`, another finding, or a run that includes the version on sale
 	unasked bool   // a repair withholds its units without anybody's approval
 
-	raise *quotaRaise // of an oversale
+	covered *coveredExcess // of an oversale
 
 	inProgress bool // it is due to a late payment that is not overdue, or that a later version covers
 

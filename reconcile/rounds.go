@@ -379,7 +379,7 @@ type contradiction struct {
 	noTask   bool     // the job `returns` opens its task, or a run that includes the version on sale
 	unasked  bool     // a repair withholds its units without anybody's approval
 
-	raise *quotaRaise // of an oversale
+	covered *coveredExcess // of an oversale
 }
 
 func (c contradiction) same(other contradiction) bool {

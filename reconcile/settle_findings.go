@@ -39,7 +39,7 @@ func (st *streak) finding() Finding {
 		Check: check.ID, Severity: cmp.Or(c.severity, check.Severity), Scope: jsonScope(c.scope), Subject: cmp.Or(c.subject, c.scope.Tag()),
 		Message: c.message, Evidence: Evidence{Redis: c.redis, Postgres: c.pg}, Rounds: st.rounds,
 		Repair: Repair{Kind: check.Repair, State: RepairStateNone, Detail: check.Advice},
-		cause:  c.cause, facts: c.identity(), status: c.status, noTask: c.noTask, unasked: c.unasked, raise: c.raise,
+		cause:  c.cause, facts: c.identity(), status: c.status, noTask: c.noTask, unasked: c.unasked, covered: c.covered,
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stockcount"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -35,8 +34,8 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 		}
 		t := tasks[at]
 		t.Count++
-		if sample := f.sample(); len(t.Sample) < stockcount.TaskSample && sample != at.scope {
-			t.Sample = append(t.Sample, sample)
+		if len(t.Sample) < stockcount.TaskSample && f.Subject != at.scope {
+			t.Sample = append(t.Sample, f.Subject)
 		}
 	}
 	out := make([]reservation.TaskReport, 0, len(tasks))
@@ -49,17 +48,6 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Scope, b.Scope), cmp.Compare(a.Cause, b.Cause))
 	})
 	return out
-}
-
-// sample is what the finding's task shows of it.
-func (f *Finding) sample() string {
-	if f.cause != texts.CauseBeyondQuota {
-		return f.Subject
-	}
-
-	_, about := texts.KindOfFinding(f.Check, f.Evidence.Postgres)
-
-	return about.Example
 }
 
 // AwaitApproval marks the findings that wait for an operator to approve their task: call it

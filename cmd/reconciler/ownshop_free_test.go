@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -82,12 +83,38 @@ func TestFreeViewARollCarriesOnlyCancelledOrders(t *testing.T) {
 
 		s.sell(1)
 		s.deleteNewestOrders(1, 1)
-		s.run(exitFailed, releaseMissing, "no counter of this sale alone")
-		s.run(exitDone, approveKind+"order_missing --action accept")
+		advised := "--follow"
 		if surplus > 0 {
-			s.run(exitDone, supplyNext+"--add 1", "8 are available")
+			advised = "--add"
 		}
+		s.run(exitFailed, releaseMissing, "no counter of this sale alone", advised)
+		s.run(exitDone, approveKind+"order_missing --action accept")
+		s.run(exitDone, supplyNext+strings.Replace(advised, "--add", "--add 1", 1), "8 are available")
 	})
+}
+
+func TestFreeViewStatusNamesTheUnitsThatARollLeftBehind(t *testing.T) {
+	t.Parallel()
+
+	s := newStockShop(t)
+	s.env = append(s.env, "RECONCILER_RETURNS_ENABLED=true")
+	s.showOnlyFree()
+	s.sell(4)
+	s.setFree(1)
+	s.run(exitDone, supplyFirst+"--follow")
+	s.run(exitDone, "scope roll $ACTIVITY --output json", `"sold": 4`)
+	s.sql(keepOneRow, s.version)
+	s.open("shared")
+	s.wantSaid("status", false, "left-behind")
+
+	s.setFree(3)
+	s.wantSaid("status", true, "--add 2 ")
+	s.run(exitDone, supplyNext+"--add 2", "3 are available")
+
+	s.setFree(100)
+	s.wantSaid("status", true, "--add 3 ")
+	s.run(exitDone, supplyNext+"--add 3", "6 are available")
+	s.wantSaid("status", false, "left-behind")
 }
 
 func TestFreeViewAShortageIsReportedAsWithdrawn(t *testing.T) {

@@ -39,14 +39,6 @@ var waysOutOfStock = []wayOut{
 		s.oversell()
 	}, steps: []step{typed, byHand(func(s *troubledShop) { s.takeBackSurplus() })}},
 	{kind: "oversold", stage: (*troubledShop).oversell, steps: []step{typed, byHand((*troubledShop).takeBackSurplus), skipped, typed}},
-	{kind: "oversold", cause: "paid_beyond_quota", raisedBy: theDaemon, stage: func(s *troubledShop) {
-		s.set("RETURNS_ENABLED=true")
-		s.cancel("zoe")
-		s.run(exitDone, "run --once")
-		s.sell(buyers(10)...)
-		s.showFree(400)
-		s.sql(`DELETE FROM seckill.reference_version; UPDATE shop.orders SET status = 'PAID'`)
-	}, steps: []step{typed}},
 	{kind: "offers_too_many", stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 4`) }, steps: []step{
 		typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) }),
 	}},

@@ -30,7 +30,7 @@ func TestASellingSKUWithoutItsStockRowNotifies(t *testing.T) {
 		}
 		return tasks
 	}
-	s.exec(`INSERT INTO shop.stock SELECT activity_id, 'other', activity_version, total FROM shop.stock`)
+	s.ordered() // the sale is running, and has no other SKU
 	wantTasks("with its row", 0)
 	const hide, show = `UPDATE shop.stock SET sku_id = sku_id || '~'`, `UPDATE shop.stock SET sku_id = rtrim(sku_id, '~')`
 	s.exec(hide)
@@ -42,6 +42,25 @@ func TestASellingSKUWithoutItsStockRowNotifies(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantTasks("after the rejection", 0)
+}
+
+func TestARowThatVanishesAtTheSellOutIsNoTrouble(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.Shared(t), comparing)
+	d := s.open()
+	s.exec(`DELETE FROM seckill.reference_version; DROP VIEW seckill.stock_evidence;
+		CREATE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, count(*) AS free FROM shop.stock, generate_series(sold + 1, total) GROUP BY 1, 2;
+		GRANT SELECT ON seckill.stock_evidence TO PUBLIC`)
+
+	for s.redis.HGet(t.Context(), s.scope.StockKey(), "available").Val() != "0" {
+		s.ordered()
+	}
+
+	s.steps(d, daemon.JobImpact, daemon.JobReconcileQuick)
+	if tasks := s.tasks(); len(tasks) > 0 {
+		t.Errorf("tasks %v", tasks)
+	}
 }
 
 func TestAStockRowThatIsResetAfterItsSaleCountsAsDeleted(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 func Facts(v Version) ledger.Version {
 	facts := ledger.Version{
 		Number: v.Number, Units: v.Allocated, Withheld: v.Booked.Withheld, Followed: v.Booked.Followed,
-		RepaidInRow: v.journal.RepaidInRow, Gave: v.journal.Gave, LeftOut: v.journal.LeftOut,
+		WrittenOff: v.journal.WrittenOff, RepaidInRow: v.journal.RepaidInRow, Gave: v.journal.Gave, LeftOut: v.journal.LeftOut,
 		RowServedEarlier: v.rowServedEarlier,
 	}
 	for _, b := range v.Buckets {

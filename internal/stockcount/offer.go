@@ -56,6 +56,7 @@ func (o Offer) Facts() ledger.Version {
 	facts := ledger.Version{Units: o.Units, Withheld: o.Corrections.Withheld, Followed: o.Corrections.Followed, Active: o.Active - o.Unknown, Unknown: o.Unknown}
 	if own := o.Chain.Find(o.number); own != nil {
 		facts.Successor = own.Successor
+		facts.WrittenOff = own.WrittenOff
 	}
 	if o.HasRow {
 		facts.Row = &ledger.Row{Total: o.Total, Sold: o.Sold, FreeOnly: o.Chain.ShowsFree()}
@@ -70,6 +71,11 @@ func (o Offer) Plan(resells bool, may ledger.Permission) ledger.Plan {
 
 // Offered is [ledger.Sale.Offered].
 func (o Offer) Offered() int64 { return o.sale().Offered() }
+
+// Addable is [ledger.Sale.Addable].
+func (o Offer) Addable(resells bool, requested int64) int64 {
+	return o.sale().Addable(resells, requested)
+}
 
 // WholeRow is the row as the shop's table has it.
 func (o Offer) WholeRow() ledger.Row { return o.Chain.WholeRow(o.number) }

@@ -65,7 +65,7 @@ type Corrections struct {
 }
 
 // JournalSums are further sums of a version's stock changes, which only the ledger reads: see [ledger.Version].
-type JournalSums struct{ RepaidInRow, Gave, LeftOut int64 }
+type JournalSums struct{ WrittenOff, RepaidInRow, Gave, LeftOut int64 }
 
 // JournalField returns a version's sums for the registry to set, like [LayoutField].
 func JournalField(v *Version) *JournalSums { return &v.journal }

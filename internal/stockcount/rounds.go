@@ -70,6 +70,49 @@ func (c *Counter) EstimatedRounds(
 	return found, nil
 }
 
+// Chains returns the chain of each retained version among the given ones, with the orders and rows of one snapshot. It reads
+// nothing from Redis.
+func (c *Counter) Chains(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ledger.Chain, error) {
+	if len(versions) == 0 {
+		return nil, nil
+	}
+
+	covering := Covering(versions)
+	skus, err := c.Registry.SKUs(ctx, covering.ActivityID, covering.SKUID)
+	if err != nil {
+		return nil, err
+	}
+
+	wanted := map[reservation.VersionID]bool{}
+	for _, id := range versions {
+		wanted[id] = true
+	}
+
+	var ids []reservation.VersionID
+	var toCount []skuRounds
+	for _, sku := range skus {
+		for _, v := range sku.Versions {
+			if id := (reservation.VersionID{ActivityID: sku.ActivityID, SKUID: sku.SKUID, Version: v.Number}); wanted[id] {
+				ids = append(ids, id)
+				toCount = append(toCount, skuRounds{sku, ledger.Rounds{{Chain: chainOf(sku, v.Number)}}})
+			}
+		}
+	}
+
+	for page := range Pages(toCount, roundsAtOnce, skuRounds.units) {
+		if err := c.countRounds(ctx, page); err != nil {
+			return nil, err
+		}
+	}
+
+	chains := make(map[reservation.VersionID]ledger.Chain, len(ids))
+	for i, id := range ids {
+		chains[id] = toCount[i].rounds.Current().Chain
+	}
+
+	return chains, nil
+}
+
 // roundsOf returns a SKU's retained rounds without orders and rows, or nil unless they share a row.
 func roundsOf(sku SKU) (rounds ledger.Rounds) {
 	for _, v := range sku.Versions {

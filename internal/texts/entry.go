@@ -131,7 +131,7 @@ func (a About) args() []any {
 	if s, err := reservation.ParseTag(a.Scope); err == nil {
 		activity, sku, version, bucket = s.ActivityID, s.SKUID, VersionFlags(s.VersionID()), BucketFlags(s)
 	}
-	return append(a.quotaArgs(), "task", cmp.Or(a.Task, "TASK"), "activity", activity, "sku", sku, "version", version, "bucket", bucket)
+	return []any{"task", cmp.Or(a.Task, "TASK"), "activity", activity, "sku", sku, "version", version, "bucket", bucket}
 }
 
 // VersionFlags select a version on the command line.

@@ -119,10 +119,6 @@ func FreeStock(free, offered int64) string { return fmt.Sprintf(freeStock, free,
 
 // Sample translates a task's sample if it holds numbers. Any other, such as an id, stays as it is.
 func Sample(stored string) Text {
-	if orders, quota, ok := parseBeyondQuota(stored); ok {
-		return Say("returns.beyond_quota", "orders", orders, "quota", quota)
-	}
-
 	var free, offered int64
 	if _, err := fmt.Sscanf(stored, freeStock, &free, &offered); err == nil {
 		return Say("returns.free", "free", free, "offered", offered)

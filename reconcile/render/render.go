@@ -175,28 +175,27 @@ func (c Group) Entry() texts.Entry {
 		about.Cause = ""
 	}
 
-	kind, shared := c.sharedKind()
-	about.Cause = cmp.Or(shared.Cause, about.Cause)
-	about.Example = cmp.Or(shared.Example, about.Example)
-
-	return texts.Kind(kind, about)
+	return c.entryFor(about)
 }
 
-// sharedKind is the [texts.KindOfFinding] of the first unrepaired finding, if its advice fits them all.
-func (c Group) sharedKind() (string, texts.About) {
+// entryFor prefers advice about late payments to the check's own, if it fits all unrepaired findings.
+func (c Group) entryFor(about texts.About) texts.Entry {
 	open := slices.DeleteFunc(slices.Clone(c.Findings), func(f reconcile.Finding) bool { return !f.Stands() })
 	if len(open) == 0 || len(open) < c.Open {
-		return c.ID, texts.About{}
+		return texts.Kind(c.ID, about)
 	}
 
-	kind, about := texts.KindOfFinding(c.ID, open[0].Evidence.Postgres)
-	for _, f := range open {
-		if otherKind, other := texts.KindOfFinding(c.ID, f.Evidence.Postgres); otherKind != kind || other.Cause != about.Cause {
-			return c.ID, texts.About{}
-		}
+	uncovered := slices.DeleteFunc(open, func(f reconcile.Finding) bool { return f.Evidence.Postgres[texts.EvidenceCovered] != nil })
+	if len(uncovered) == 0 {
+		return texts.CoveredPayments()
 	}
 
-	return kind, about
+	kind := texts.KindOfFinding(c.ID, uncovered[0].Evidence.Postgres)
+	if slices.ContainsFunc(uncovered, func(f reconcile.Finding) bool { return texts.KindOfFinding(c.ID, f.Evidence.Postgres) != kind }) {
+		kind = c.ID
+	}
+
+	return texts.Kind(kind, about)
 }
 
 // toAdvise lists the checks with unrepaired findings. Of those that share their advice, it keeps the one whose advice it is, or
@@ -396,7 +395,6 @@ func FirstSteps(r *reconcile.Report) (steps []texts.Text) {
 	automatic, failed, pending := 0, 0, 0
 	for _, f := range r.Findings {
 		switch {
-		case f.Evidence.Postgres[texts.EvidenceQuotaNeeded] != nil: // no repair can give it a unit
 		case f.Repair.State == reconcile.RepairStateFailed:
 			failed++
 		case f.Repair.State == reconcile.RepairStatePendingApproval:

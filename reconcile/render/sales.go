@@ -28,7 +28,7 @@ func SalesHeader(language string) []string {
 // Sales lists the sales of a report, those that need a check first.
 func Sales(r *reconcile.Report, language string) []Sale {
 	buckets := map[reservation.VersionID][]reconcile.ScopeReport{}
-	troubles := map[reservation.VersionID][]trouble{}
+	troubles := map[reservation.VersionID][]string{}
 	var sales []Sale
 	for _, s := range r.Scopes {
 		id := s.Reservation().VersionID()
@@ -37,8 +37,7 @@ func Sales(r *reconcile.Report, language string) []Sale {
 		}
 	}
 	for _, f := range r.Findings {
-		kind, about := texts.KindOfFinding(f.Check, f.Evidence.Postgres)
-		found := trouble{kind, about.Cause}
+		found := texts.KindOfFinding(f.Check, f.Evidence.Postgres)
 		if id := f.Scope.Reservation().VersionID(); f.Stands() && f.Severity != reconcile.SeverityInfo && !slices.Contains(troubles[id], found) {
 			troubles[id] = append(troubles[id], found)
 		}
@@ -54,13 +53,10 @@ func Sales(r *reconcile.Report, language string) []Sale {
 	return sales
 }
 
-// trouble names an entry of the catalogue.
-type trouble struct{ kind, cause string }
-
-func saleResult(verdict reconcile.Verdict, troubles []trouble) texts.Text {
+func saleResult(verdict reconcile.Verdict, troubles []string) texts.Text {
 	parts := []texts.Text{texts.Say(cmp.Or(map[reconcile.Verdict]string{reconcile.VerdictConsistent: "sales.agree", reconcile.VerdictDrift: "sales.differ"}[verdict], "sales.unread"))}
-	for _, t := range troubles {
-		parts = append(parts, texts.Kind(t.kind, texts.About{Cause: t.cause}).Title)
+	for _, kind := range troubles {
+		parts = append(parts, texts.Kind(kind, texts.About{}).Title)
 	}
 	if len(parts) == 1 {
 		return parts[0]

@@ -27,8 +27,9 @@ const ImpactInterval = 20 * time.Second
 // stockWatch compares Redis with the shop's stock. It deliberately shares no rule with the jobs that keep the two
 // consistent, so that it also detects their mistakes. Only the leftovers of rolled versions come from the ledger.
 type stockWatch struct {
-	stranded map[reservation.VersionID]*strandedUnits
-	lacking  condition.Tracker[reservation.VersionID] // Redis offers more than the shop has free
+	stranded  map[reservation.VersionID]*strandedUnits
+	lacking   condition.Tracker[reservation.VersionID] // Redis offers more than the shop has free
+	following map[reservation.VersionID]followedShortage
 
 	leftovers leftoverWatch
 
@@ -49,6 +50,7 @@ type stockWatch struct {
 // saleStock holds the stock counts of one version that is on sale.
 type saleStock struct {
 	granted   int64 // what operators have put on sale. The daemon's own withdrawals do not lower it
+	takenOff  int64 // the part of it that is off sale to match the shop
 	available int64 // in all buckets
 	offered   int64 // in those that are open
 	undecided int64 // reservations
@@ -227,6 +229,7 @@ func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScop
 	for id, s := range sales {
 		s.shop, s.visible = counters[id]
 		s.blocked = m.impacts.blocked[id]
+		s.takenOff = taken[id]
 		s.granted, s.overdue, s.holders = s.granted+taken[id], max(s.overdue, m.impacts.expired[id]), s.holders-s.blocked
 	}
 	for _, a := range accepted {
@@ -449,8 +452,9 @@ func (m *Monitor) lackingUnits(ctx context.Context, scopes []pgstore.RegisteredS
 		}
 	}
 	m.impacts.lacking = m.impacts.lacking.Next(condition.Rule{For: pgstore.UnitPatience - jitterAllowance}, now, values, condition.False)
+	m.impacts.following = observeFollowing(m.impacts.following, sales, now)
 	for id, status := range m.impacts.lacking {
-		if status.State == condition.Firing {
+		if status.State == condition.Firing && !m.impacts.following[id].excuses(sales[id], now) {
 			impacts = append(impacts, pgstore.SaleImpact{Sale: id, Units: excess[id], Lasted: now.Sub(status.ActiveAt)})
 		}
 	}

@@ -25,11 +25,10 @@ func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.Regis
 	}
 
 	selling := m.sellingWithoutCounter(ctx, sales)
-	lacking, err := m.lackingRows(ctx, selling)
-	if err != nil {
-		return err
-	}
-	unready, err := m.withoutRow(ctx, m.salesToJudge(ctx, registered, on, stillJudged(on, sales, selling, evaluation.Open())))
+	started := stillJudged(on, sales, selling, evaluation.Open())
+	maps.Copy(started, m.stillOffering(ctx, on.Scopes, selling))
+
+	unready, err := m.withoutRow(ctx, m.salesToJudge(ctx, registered, on, started))
 	if err != nil {
 		return err
 	}
@@ -39,7 +38,7 @@ func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.Regis
 		findings.Covers = pgstore.Everything
 	}
 	byTag := map[string]reservation.VersionID{}
-	for _, id := range slices.Concat(lacking, unready) {
+	for _, id := range unready {
 		byTag[id.Scope(0).Tag()] = id
 	}
 	for _, tag := range slices.Sorted(maps.Keys(byTag)) {
@@ -59,40 +58,28 @@ func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.Regis
 	return nil
 }
 
-// lackingRows returns those of the selling versions whose row is missing although other SKUs of their activity have theirs.
-func (m *Monitor) lackingRows(ctx context.Context, selling []reservation.VersionID) ([]reservation.VersionID, error) {
-	if len(selling) == 0 {
-		return nil, nil
+// stillOffering returns those of the versions that have available units. A view that groups the free units loses its row when
+// the last is sold, which may have happened since Redis was read. So it reads Redis again.
+func (m *Monitor) stillOffering(ctx context.Context, scopes []pgstore.RegisteredScope, versions []reservation.VersionID) map[reservation.VersionID]bool {
+	wanted := map[reservation.VersionID]bool{}
+	for _, id := range versions {
+		wanted[id] = true
 	}
 
-	rows, err := m.stores.Postgres.StockRows(ctx, selling)
+	suspects := slices.DeleteFunc(slices.Clone(scopes), func(r pgstore.RegisteredScope) bool { return !wanted[r.Scope.VersionID()] })
 
-	return onlyOthersHaveRows(selling, rows), err
-}
-
-// onlyOthersHaveRows allows for views that omit a whole activity, and for those with one row per SKU whatever its version.
-func onlyOthersHaveRows(versions []reservation.VersionID, rows pgstore.StockRows) []reservation.VersionID {
-	activities := map[string]bool{}
-	skus := map[[2]string]bool{}
-	rounds := map[reservation.VersionID]bool{} // without the SKU
-	for _, row := range rows.Shown {
-		id := row.ShownUnder
-		activities[id.ActivityID] = true
-		skus[[2]string{id.ActivityID, id.SKUID}] = true
-		rounds[reservation.VersionID{ActivityID: id.ActivityID, Version: id.Version}] = true
+	offering := map[reservation.VersionID]bool{}
+	for id, again := range sumBuckets(suspects, m.stores.Redis.Snapshots(ctx, pgstore.ScopesOf(suspects))) {
+		if again.offered > 0 {
+			offering[id] = true
+		}
 	}
 
-	return slices.DeleteFunc(slices.Clone(versions), func(v reservation.VersionID) bool {
-		_, served := rows.Serving[v]
-		lacksSKU := activities[v.ActivityID] && !skus[[2]string{v.ActivityID, v.SKUID}]
-		lacksVersion := rounds[reservation.VersionID{ActivityID: v.ActivityID, Version: v.Version}]
-
-		return served || (!lacksSKU && !lacksVersion)
-	})
+	return offering
 }
 
-// stillJudged returns the started sales that need a row even if the stock view omits their whole activity: those that have
-// just started and have no order, and those with a task. The pause that a task advises must not end it.
+// stillJudged returns the started sales that need a row even without available units: those that have just started and have
+// no order, and those with a task. The pause that a task advises must not end it.
 func stillJudged(
 	on inspect.Sources, sales map[reservation.VersionID]*saleStock, selling []reservation.VersionID, open []pgstore.Task,
 ) map[reservation.VersionID]bool {

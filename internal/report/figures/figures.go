@@ -56,6 +56,9 @@ type Units struct { //nolint:recvcheck // templates call Total on values
 	// SoldWithoutOrder is the part of Withdrawn that the shop counts as sold without an active order of the sale, as
 	// when staff sold a unit. Pages and reports show it as a line of its own.
 	SoldWithoutOrder Count `json:"sold_without_order"`
+	// PaidBeyondQuota is the part of Added that no operator has added: late payments took these units from the shop's other
+	// stock. Only a sale report counts them, and shows them as a line of its own.
+	PaidBeyondQuota Count `json:"paid_beyond_quota"`
 }
 
 // Total is the units that there were to sell. It includes those sold without an order, although Withdrawn has them too.
@@ -71,7 +74,7 @@ func (u *Units) Add(other Units) {
 }
 
 func (u *Units) parts() []*Count {
-	return []*Count{&u.Offered, &u.Added, &u.Withdrawn, &u.Sold, &u.HeldByCancelled, &u.HeldForWaiting, &u.Left, &u.Paid, &u.Unpaid, &u.SoldWithoutOrder}
+	return []*Count{&u.Offered, &u.Added, &u.Withdrawn, &u.Sold, &u.HeldByCancelled, &u.HeldForWaiting, &u.Left, &u.Paid, &u.Unpaid, &u.SoldWithoutOrder, &u.PaidBeyondQuota}
 }
 
 // Buyers is Queued = Ordered + Cancelled + Refused + Released + Waiting + Unexplained. It counts reservations.

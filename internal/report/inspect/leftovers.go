@@ -15,7 +15,8 @@ type RolledUnits struct {
 	Doubts    []pgstore.Doubt
 	Err       error // why some may be missing
 
-	rounds []skuRounds
+	leftBehind []pgstore.LeftBehind
+	rounds     []skuRounds
 }
 
 // ReadRolledUnits counts the orders of the SKUs whose stock rows may have such units.
@@ -23,6 +24,9 @@ func ReadRolledUnits(ctx context.Context, from Sources) (r RolledUnits) {
 	r.Leftovers, r.Err = from.Postgres.Leftovers(ctx)
 	if r.Err == nil {
 		r.Doubts, r.Err = from.Postgres.Doubts(ctx)
+	}
+	if r.Err == nil {
+		r.leftBehind, r.Err = from.Postgres.LeftBehind(ctx)
 	}
 	if r.Err == nil {
 		r.rounds, r.Err = readRounds(ctx, from)

@@ -105,6 +105,7 @@ func (f *facts) summary() StatusSummary {
 	f.addNextSale(&h)
 	f.addLeftovers(&h)
 	f.addRoundNotices(&h)
+	f.addQuotaNotices(&h)
 	if f.seen.Waits != nil {
 		h.Waits = f.seen.Waits.Scopes
 	}
@@ -345,6 +346,7 @@ type facts struct {
 	drifts         []pgstore.Drift            // of the newest
 	withoutUnit    []pgstore.SaleImpact       // active orders for which Redis holds no unit
 	awaitingUnit   map[reservation.Scope]bool // the buckets in which such an order is recorded as waiting
+	coveredWaits   []pgstore.UnitWait
 
 	upcoming     []readiness.Report // the earliest first, and without the services
 	nextSale     *readiness.Report
@@ -475,7 +477,8 @@ func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 // readOrdersWithoutUnit counts the orders that a reconciliation has left without a unit, and those that have long waited for
 // the next free one. Such a wait is no drift, and neither is the difference that it makes in its scope's count.
 func (f *facts) readOrdersWithoutUnit(ctx context.Context) error {
-	_, waits, err := f.Allocator.LongWaits(ctx)
+	covered, waits, err := f.Allocator.LongWaits(ctx)
+	f.coveredWaits = covered
 	err = cmp.Or(err, f.readRebuilds(ctx))
 	add := func(h pgstore.SaleImpact) {
 		if i := slices.IndexFunc(f.withoutUnit, func(known pgstore.SaleImpact) bool { return known.Sale == h.Sale }); i >= 0 {

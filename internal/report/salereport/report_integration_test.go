@@ -371,7 +371,7 @@ func TestUnitsThatFollowARollAreNotAdded(t *testing.T) {
 	request := transfer.SupplyRequest{ID: "carry", Key: s.scope.VersionID(), Units: 1, From: new(int64(1))}
 	s.must(operator.Postgres.BeginAdjustment(t.Context(), request, []transfer.Transfer{{
 		ID: "row", Key: request.Key, Donor: transfer.Shop, Amount: 1, Booked: 1, State: transfer.Out, RequestID: request.ID, Kind: transfer.Carried,
-	}}, false))
+	}}, pgstore.Backing{}))
 	want := salereport.Units{Offered: 10, Sold: 1, Left: 9, Paid: 1}
 	same(t, "while the unit is on its way", want, s.report().Total.Units)
 	s.must(operator.Redis.MoveUnits(t.Context(), []transfer.Move{{Scope: s.scope, TransferID: "row", Leg: transfer.LegIn, Target: 1}})[0].Err)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/report/figures"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
 )
 
@@ -147,4 +148,19 @@ func (r *round) coverLatePayments(earlier *round, correction *Units) {
 	earlier.returned -= units
 	r.lacked -= units
 	r.units.SoldWithoutOrder -= withoutOrder
+}
+
+// paidBeyondQuota returns what to add to the sum of the rounds for late payments that the shop's other stock has covered.
+// An oversale is such a one if the reconciliation has found it, and is consistent all the same.
+func paidBeyondQuota(rounds []*round) (correction Units) {
+	for _, r := range rounds {
+		found := r.last.counted.Reconciliation
+		covered := found.Verdict == reconcile.VerdictConsistent && found.Findings[reconcile.CheckOversold] > 0
+
+		if excess := -r.units.Unexplained; covered && r.units.Unexplained != Unknown && excess > 0 {
+			correction.Add(Units{Added: excess, PaidBeyondQuota: excess})
+		}
+	}
+
+	return correction
 }

@@ -198,7 +198,7 @@ func (s *shop) adjustment(kind transfer.SupplyKind, units int64, reason string) 
 		row.Donor, row.Receiver, row.Amount, leg = 0, transfer.Shop, -units, transfer.LegOut
 	}
 	row.Booked = row.Amount
-	s.must(operator.Postgres.BeginAdjustment(s.t.Context(), transfer.SupplyRequest{ID: id, Key: row.Key, Units: units}, []transfer.Transfer{row}, false))
+	s.must(operator.Postgres.BeginAdjustment(s.t.Context(), transfer.SupplyRequest{ID: id, Key: row.Key, Units: units}, []transfer.Transfer{row}, pgstore.Backing{}))
 	s.must(operator.Redis.MoveUnits(s.t.Context(), []transfer.Move{{Scope: s.scope, TransferID: id, Leg: leg, Target: row.Amount}})[0].Err)
 }
 

@@ -105,6 +105,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 		})
 	}
 	total.Units.Add(s.endReplacedRounds(&sku, rounds))
+	total.Units.Add(paidBeyondQuota(rounds))
 	if putBack := figures.Sum(total.Daemon.Released, total.Daemon.Returned); putBack == 0 || putBack > 0 && total.Daemon.SoldAgain > putBack {
 		total.Daemon.SoldAgain = putBack
 	}

@@ -11,6 +11,15 @@ type Addition struct {
 // Units is how many of the added units are not new.
 func (a Addition) Units() int64 { return Sum(a.Carries) + a.Followed }
 
+// Addable is how many units fit into an addition before Redis offers more than the row has free. Withheld units do not count as
+// offered. If 4 of them have gone back on sale after a delivery of 10, then 6 fit. Units that repay a debt come on top.
+func (s Sale) Addable(resells bool, requested int64) int64 {
+	repaid := s.Plan(resells, Permission{Adding: requested}).Repaid()
+	free := max(s.free()-s.Chain.Overdraft(), 0)
+
+	return free - s.offered(resells) + repaid
+}
+
 // Add explains a plain `--add`. Its units are carried if they have arrived in the last row and no delivery explains them.
 // If that row has gained 10 such units and 4 others, `--add 4` carries none, and `--add 14` carries 10.
 func (c Chain) Add(units int64) (a Addition) {

@@ -18,6 +18,7 @@
 //
 //   - Withheld units match the difference. The daemon books it, withholds them, and puts them back once the row has them.
 //   - Followed units match a lower total. Taking them off sale and putting them back both need a [Permission].
+//     Only units that cancelled orders hold need none, since no buyer loses them. Those are called written off.
 //
 // A positive gap first restores withheld units, and then followed ones. What the total has beyond the units is the surplus.
 // The part of it that restores nothing is a delivery, which only an operator puts on sale.
@@ -99,7 +100,7 @@
 //	room  = stock − Σactive orders
 //
 // In the example's third line, both bounds are 25 + 75 and the rows show 105, so the room is 100 − 25 = 75. A negative
-// room is an oversale.
+// room is an oversale, unless late payments cause it and the shop has their goods: see [Chain.CoversExcess].
 //
 // # Limits
 //

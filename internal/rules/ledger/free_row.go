@@ -76,6 +76,27 @@ func (c Chain) sharesOfQuota() Chain {
 	return shares
 }
 
+// LeftBehind is how many units an operator can add that were off sale for a shortage when their version was rolled. They stay
+// with that version, so nothing puts them back. added holds the operators' additions by version.
+//
+// Nothing records why units were added, so every later addition counts as one of these. If 8 stayed behind and 3 were added
+// since, the result is 5 with a surplus of 100, and 2 with a surplus of 2.
+func (c Chain) LeftBehind(added map[int64]int64) int64 {
+	var units int64
+	for i, v := range c.rolled() {
+		unsold := v.spent() + v.Followed - v.orders() // late payments may have used some
+		units += upTo(v.Withheld+v.Followed, unsold)
+		units = max(units-added[c[i+1].Number], 0)
+	}
+
+	return upTo(units, c.Surplus())
+}
+
+// MayHaveLeftBehind reports whether [Chain.LeftBehind] can be above zero. It needs no orders.
+func (c Chain) MayHaveLeftBehind() bool {
+	return c.ShowsFree() && slices.ContainsFunc(c.rolled(), func(v Version) bool { return v.Withheld+v.Followed > 0 })
+}
+
 // Derived reports whether the ledger has inferred the total and the counter in [Chain.Shares] from the orders. They then
 // prove nothing about those orders, and an operator would not find them in any table. Show [Chain.WholeRow] instead.
 func (c Chain) Derived() bool { return c.ShowsFree() || c.EarlierSales() > 0 }

@@ -15,6 +15,8 @@ type Version struct {
 	Withheld int64 // withdrawn because the shop counts them as sold
 	Followed int64 // withdrawn because the shop has fewer
 
+	WrittenOff int64 // the part of Followed that the daemon took from cancelled orders, and may put back
+
 	RepaidInRow int64 // given back to rolled versions while its row still had them
 
 	Active, Cancelled int64 // orders

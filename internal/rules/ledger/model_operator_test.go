@@ -95,7 +95,13 @@ func (s *shop) totalCovers(units int64, a ledger.Addition) bool {
 		return units-a.Units() <= max(sale.Chain.Surplus(), 0)
 	}
 
-	return s.table == referenceStock || sale.Row == nil || sale.Row.Total-sale.Chain.SettledOverdraft() >= sale.Units+sale.Withheld+units
+	if s.table == referenceStock || sale.Row == nil {
+		return true
+	}
+
+	raised := sale.Row.Total-sale.Chain.SettledOverdraft() >= sale.Units+sale.Withheld+units
+
+	return raised && units <= max(sale.Addable(s.resells, units), a.Units())
 }
 
 // add is `scope supply --add`, which raises only the total of shop.stock itself.

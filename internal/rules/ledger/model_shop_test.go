@@ -84,6 +84,8 @@ type version struct {
 	total, sold         int8 // its row
 	units, kept, booked int8
 
+	writtenOff int8
+
 	withheld, followed, gave, leftOut, repaidInRow int8
 	layout                                         int8 // in layouts
 }
@@ -416,7 +418,7 @@ func (s *shop) chain() ledger.Chain {
 		v := &s.versions[i]
 		chain[i] = ledger.Version{
 			Number: int64(i) + 1, Units: int64(v.units), Withheld: int64(v.withheld), Followed: int64(v.followed),
-			Gave: int64(v.gave), LeftOut: int64(v.leftOut), RepaidInRow: int64(v.repaidInRow),
+			WrittenOff: int64(v.writtenOff), Gave: int64(v.gave), LeftOut: int64(v.leftOut), RepaidInRow: int64(v.repaidInRow),
 			Active: int64(v.active()), Cancelled: int64(v.holding + v.returned), Row: s.shown(i),
 		}
 		if i < s.last {
@@ -450,6 +452,7 @@ func (s *shop) apply(p ledger.Plan) {
 	v.booked = int8(p.Difference)
 	v.withheld -= int8(p.Withheld)
 	v.followed -= int8(p.Followed) - delivered
+	v.writtenOff = min(v.writtenOff-int8(p.WrittenOff), v.followed)
 	v.repaidInRow += int8(p.Repaid() - p.RepaidFromRow)
 	s.counted += delivered
 }
@@ -483,20 +486,31 @@ func (s *shop) runDaemon() {
 			s.past |= guessedLayout
 		}
 		p := sale.Plan(s.resells, ledger.Permission{Book: true})
-		if p.Followed > 0 || p.Carried() > 0 || p.Withheld > int64(s.onSale().withheld) {
+		if p.Followed > int64(s.onSale().writtenOff) || p.Carried() > 0 || p.Withheld > int64(s.onSale().withheld) {
 			s.past |= overreached
 		}
 		s.apply(p)
 		if !s.resells {
 			continue
 		}
-		if v := s.onSale(); p.Lacks() == 0 {
-			v.holding, v.returned = 0, v.returned+v.holding
+		if p.Lacks() == p.TooMany {
+			s.returnCancelled()
 		}
 		if s.table == referenceStock {
 			s.carryAutomatically()
 		}
 	}
+}
+
+// returnCancelled returns the units of cancelled orders, and first writes off those that the shop lacks.
+func (s *shop) returnCancelled() {
+	v := s.onSale()
+	if p := s.plan(ledger.Permission{Returning: int64(v.holding)}); p.WrittenOff < 0 {
+		s.apply(p)
+	}
+
+	v.returned += v.holding
+	v.holding = 0
 }
 
 func (s *shop) carryAutomatically() {
@@ -516,14 +530,14 @@ func (s *shop) carryAutomatically() {
 // tasks lists what a reconciliation would open.
 func (s *shop) tasks() (kinds []string) {
 	sale := s.sale()
-	p := sale.Plan(s.resells, ledger.Permission{})
+	p := sale.Plan(s.resells, ledger.Permission{Returning: sale.Holding})
 	if p.TooMany > 0 {
 		kinds = append(kinds, "offers_too_many")
 	}
 	if p.TooFew > 0 {
 		kinds = append(kinds, "offers_too_few")
 	}
-	if sale.Chain.Room() < 0 {
+	if sale.Chain.Room() < 0 && !sale.Chain.CoversExcess() {
 		kinds = append(kinds, "oversold")
 	}
 	if sale.Row == nil && s.table != noView {

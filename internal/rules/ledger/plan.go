@@ -24,6 +24,8 @@ type Permission struct {
 	Raise bool // offer units again that were taken out to follow the shop
 	Grant bool // also offer the row's other free units; without Raise, only to report them
 
+	Returning int64 // units of cancelled orders that are about to be returned, and may be written off for a lower total
+
 	Adding      int64 // stock that an operator is about to add, which pays the debts of rolled versions first
 	RaisesTotal bool  // that addition will also raise the row's total, as it does in shop.stock
 }
@@ -36,6 +38,7 @@ type Plan struct {
 	// Withheld and Followed are added to Redis, by the kind of their journal rows. Below zero, they are taken out.
 	// Followed includes deliveries, since they follow the total too.
 	Withheld, Followed int64
+	WrittenOff         int64 // the part of Followed that changes [Version].WrittenOff
 
 	Difference    int64 // the booked difference afterwards
 	RepaidFromRow int64 // repaid units, of this plan or earlier ones, that are not in doubt: they have left the row, or were counted
@@ -99,9 +102,9 @@ func (p Plan) FollowingAtMost(units int64) Plan {
 	return p
 }
 
-// Unoffered is the units that the plan puts on sale, beyond the repayments of another plan for the same facts.
+// Unoffered is the units that the plan puts on sale, beyond the moves of a plan without permission.
 func (p Plan) Unoffered(unasked Plan) int64 {
-	return p.Carried() + p.Followed - (p.Repaid() - unasked.Repaid())
+	return p.Carried() + p.Followed - unasked.Followed - (p.Repaid() - unasked.Repaid())
 }
 
 // Lacks is how many units Redis must give up, with or without permission.

@@ -69,20 +69,26 @@ func (p *planner) excess(gap int64) int64 {
 	return upTo(units, p.offered(p.returning()))
 }
 
-// lower takes the excess off sale, as far as it may. With a difference of 3 and a total that has fallen by 10, the excess is 13:
-// 3 units are withheld, and 10 are followed or reported.
+// lower takes the excess off sale, as far as it may. With a difference of 3 and a total that has fallen by 10, the excess is 13.
+// Then 3 units are withheld. If the 5 cancelled orders are being returned, their units are written off. The other 5 are
+// followed, or reported.
 func (p *planner) lower(excess int64) {
-	var withheld, followed int64
+	var withheld, writtenOff, followed int64
 	if p.returning() || p.may.Lower {
 		withheld = upTo(p.soldOutsideRedis()-p.Withheld, excess)
 	}
+	if p.returning() {
+		returned := min(p.may.Returning, p.Holding)
+		writtenOff = min(excess-withheld, returned)
+	}
 	if p.may.Lower {
-		followed = excess - withheld
+		followed = excess - withheld - writtenOff
 	}
 
 	p.plan.Withheld = -withheld
-	p.plan.Followed = -followed
-	p.plan.TooMany = excess - withheld - followed
+	p.plan.WrittenOff = -writtenOff
+	p.plan.Followed = -writtenOff - followed
+	p.plan.TooMany = excess - withheld - writtenOff - followed
 }
 
 // soldOutsideRedis is how many units should be withheld in all: the difference, and one for each order that staff have moved
@@ -107,22 +113,26 @@ func (p *planner) raise() {
 	}
 }
 
-// restore puts withheld units back on sale, and then followed ones, at most limit in all. It returns how many the limit
-// allows, including those that stay off sale for lack of permission.
+// restore puts withheld units back on sale, and then followed ones, beginning with those that were written off.
+// It restores at most limit in all, and returns how many the limit allows, with or without permission.
 func (p *planner) restore(limit int64) (restorable int64) {
 	withheld := upTo(p.Withheld, limit)
 	followed := min(limit-withheld, p.Followed)
+	writtenOff := min(followed, p.WrittenOff)
 
 	if p.mayPutBackWithheld() {
 		p.plan.Withheld = withheld
+		p.plan.WrittenOff = writtenOff
 	}
 
 	switch {
 	case p.may.Raise, p.may.Grant:
 		p.plan.Followed = followed
+		p.plan.WrittenOff = writtenOff
 	case p.resells:
-		p.plan.TooFew = followed
-	default: // without reselling, the withheld ones need an operator too
+		p.plan.Followed = p.plan.WrittenOff
+		p.plan.TooFew = followed - writtenOff
+	default: // without reselling, all need an operator
 		p.plan.TooFew = followed + withheld
 	}
 

@@ -123,8 +123,12 @@ func complaintAboutQuota(s shop) string {
 		return "offers too few"
 	case s.past&archivedOrder != 0:
 		return ""
-	case s.unsoldQuota() < 0 && !slices.Contains(s.tasks(), "oversold"):
+	case s.resells && int64(offered)+s.chain().LeftBehind(nil) < int64(min(unsold, s.shelf)):
+		return "forgets units that a roll has left behind"
+	case s.unsoldQuota()+s.shelf < 0 && !slices.Contains(s.tasks(), "oversold"): // the payments may have deducted nothing
 		return "hides an oversale"
+	case s.unsoldQuota()+s.shelf >= leftBehind && slices.Contains(s.tasks(), "oversold"):
+		return "calls a shop oversold that has the goods"
 	case s.unsoldQuota() >= leftBehind && (len(s.tasks()) > 0 || s.namesUnits()):
 		return "the advice does not end"
 	default:

@@ -24,6 +24,8 @@ type stockSelect struct {
 	Versioned bool // it has a row per version; otherwise the view takes the version from the registry
 	FreeOnly  bool // it shows free instead of total and sold
 
+	ignoresFree bool // it shows free beside total and sold
+
 	query   string
 	sources []ordertable.Source
 	secured string // the names of the sources that have row-level security
@@ -73,13 +75,14 @@ func (s *stockSelect) checkColumns(ctx context.Context, tx pgx.Tx) error {
 	}
 
 	s.FreeOnly = pgstore.ShowsOnlyFree(has)
-	needed := []string{"activity_id", "sku_id"}
-	if !s.FreeOnly {
-		needed = append(needed, "total", "sold")
+	s.ignoresFree = has("free") && !s.FreeOnly
+
+	if missing := slices.DeleteFunc([]string{"activity_id", "sku_id"}, has); len(missing) > 0 {
+		return fmt.Errorf("it lacks the columns %s: name yours with AS", strings.Join(missing, ", "))
 	}
 
-	if missing := slices.DeleteFunc(needed, has); len(missing) > 0 {
-		return fmt.Errorf("it lacks the columns %s: name yours with AS", strings.Join(missing, ", "))
+	if missing := slices.DeleteFunc([]string{"total", "sold"}, has); len(missing) > 0 && !s.FreeOnly {
+		return fmt.Errorf("it lacks the columns %s: show either total and sold, or only free, and name yours with AS", strings.Join(missing, ", "))
 	}
 
 	s.Versioned = has("activity_version")
@@ -156,6 +159,9 @@ func (p Plan) stockMarks(s *stockSelect) (marks string) {
 	}
 
 	var warnings strings.Builder
+	if s.ignoresFree {
+		warnings.WriteString(p.warning("--", texts.Say("adopt.stock_ignores_free")))
+	}
 	for _, warning := range check.RowLimitWarnings(StockFile, s.query) {
 		warnings.WriteString(p.warning("--", warning))
 	}

@@ -30,6 +30,20 @@ func TestAMissingStockViewNamesItsChecksAndIsNoWarning(t *testing.T) {
 	}
 }
 
+func TestAnIgnoredColumnFreeIsNamed(t *testing.T) {
+	t.Parallel()
+
+	rows := doctor.StockView(servicehealth.View{IgnoresFree: true}, false)
+	row := rows[len(rows)-1]
+	if row.State != doctor.Warning || !strings.Contains(row.Why, "free is ignored") {
+		t.Errorf("%+v", rows)
+	}
+
+	if texts.Translate(row.Why).ZH == row.Why || texts.Translate(row.Remedy).ZH == row.Remedy {
+		t.Errorf("no Chinese: %+v", row)
+	}
+}
+
 func TestAFaultOfTheStockViewIsNamedWithOrWithoutReselling(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -35,6 +35,10 @@ func rowLimits(view servicehealth.View) string {
 func StockView(view servicehealth.View, reselling bool) []Row {
 	r := &rows{area: AreaPostgres}
 	r.stockView(view)
+	if view.IgnoresFree {
+		r.add("stock-view", Warning, "seckill.stock_evidence shows free beside total and sold, so free is ignored",
+			"as an administrator, create the view again with only free, or with only total and sold (docs/operate/stock.md#which-select-fits-your-table)")
+	}
 
 	switch {
 	case !reselling, pgstore.StockViewSuspended(view.Err):

@@ -21,6 +21,8 @@ type Plan struct {
 	Version reservation.VersionID
 	Seen    stockcount.Offer
 	Opening bool // see [pgstore.StockCorrection]
+
+	lowers bool // it was permitted to take out all that the shop lacks
 }
 
 // Refused reports whether an error of this package says that nothing was changed, for a reason that it names.
@@ -42,9 +44,13 @@ func (k *Keeper) Plan(ctx context.Context, v reservation.VersionID, may ledger.P
 	if err != nil {
 		return Plan{}, err
 	}
-	p := Plan{Plan: r.Plan(k.resells(), may), Version: v, Seen: r.Offer}
+	p := Plan{Plan: r.Plan(k.resells(), may), Version: v, Seen: r.Offer, lowers: may.Lower}
 	if len(r.Short) > 0 {
 		p.Withheld = min(p.Withheld, 0)
+		if p.WrittenOff > 0 && !may.Raise && !may.Grant {
+			p.Followed = 0
+			p.WrittenOff = 0
+		}
 	}
 	return p, nil
 }
@@ -94,7 +100,18 @@ func (k *Keeper) correction(ctx context.Context, p Plan, r transfer.SupplyReques
 
 // Correct records a plan, and moves the units that are available. Those that are not are taken as they come free.
 // It returns the new rows. A plan that is out of date is [pgstore.ErrCorrectedMeanwhile].
+//
+// An operator who lets Redis follow the shop down also agrees to the units that the daemon has taken off sale before.
 func (k *Keeper) Correct(ctx context.Context, p Plan, reason string) ([]transfer.Transfer, error) {
+	rows, err := k.commit(ctx, p, reason)
+	if p.lowers && (err == nil || len(rows) > 0) {
+		err = errors.Join(err, k.postgres.ConfirmTakenUnits(ctx, p.Version))
+	}
+
+	return rows, err
+}
+
+func (k *Keeper) commit(ctx context.Context, p Plan, reason string) ([]transfer.Transfer, error) {
 	if !p.Moves() && p.RepaidFromRow == 0 && p.Difference == p.Seen.Corrections.Difference {
 		return nil, nil
 	}
@@ -124,7 +141,9 @@ var ErrNeedsOperator = fmt.Errorf("%w: a bucket has %d transfers and stock adjus
 func (k *Keeper) CorrectAutomatically(ctx context.Context, p Plan) error {
 	reason := "the shop no longer counts these units as sold"
 	switch {
-	case p.Seen.Chain.Derived() && p.Units() >= 0:
+	case p.WrittenOff < 0:
+		reason = "the shop's total no longer has these units of cancelled orders"
+	case p.WrittenOff > 0, p.Seen.Chain.Derived() && p.Units() >= 0:
 		reason = "the shop's free stock has changed"
 	case p.Seen.Chain.Derived(), p.Followed < 0:
 		reason = "the shop has fewer units free than Redis offers"
@@ -145,7 +164,7 @@ func (k *Keeper) CorrectAutomatically(ctx context.Context, p Plan) error {
 			return ErrNeedsOperator
 		}
 	}
-	_, err := k.Correct(ctx, p, reason)
+	_, err := k.commit(ctx, p, reason)
 	return err
 }
 
@@ -156,6 +175,53 @@ func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken
 		return 0, err
 	}
 	return -p.Units(), k.CorrectAutomatically(ctx, p)
+}
+
+// WriteOff makes sure that returning so many units of cancelled orders offers none that the shop lacks. It books a withdrawal,
+// which takes them as they come free. If the total has fallen by 1 and 10 are returned, 9 go on sale. safe is false if
+// the returns must wait.
+func (k *Keeper) WriteOff(ctx context.Context, v reservation.VersionID, returning int64) (safe bool, _ error) {
+	p, err := k.Plan(ctx, v, ledger.Permission{Returning: returning})
+	if err != nil {
+		return false, err
+	}
+
+	writesOffAll := -p.WrittenOff == returning
+	if p.Seen.Difference() != p.Difference || (p.TooMany > 0 && !writesOffAll) {
+		return false, nil
+	}
+
+	if err := k.CorrectAutomatically(ctx, p); err != nil {
+		return false, err
+	}
+
+	books, err := k.Books(ctx, v)
+
+	return err == nil && books.Check() == nil && !hasUnreachableWithdrawal(books), err
+}
+
+// Addable counts a version for an addition to the shop's own table. It returns nil unless the view shows a counter for it.
+func (k *Keeper) Addable(ctx context.Context, books transfer.Books, requested int64) (*pgstore.AddableCount, error) {
+	v := books.Version.Key
+
+	counters, err := k.postgres.WatchedCounters(ctx, []reservation.VersionID{v})
+	if counter, shown := counters[v]; !shown || counter.FreeOnly {
+		return nil, err
+	}
+
+	offers, err := k.Counter().Offers(ctx, stockcount.OfferAsk{VersionID: v, Books: books})
+	if err != nil || !offers[0].HasRow {
+		return nil, err
+	}
+
+	// An incomplete count errs toward fewer units. If those are too few, the table is not to blame.
+	o := offers[0]
+	count := &pgstore.AddableCount{Units: o.Addable(k.resells(), requested), TakenOff: o.Corrections.Withheld + o.Corrections.Followed}
+	if err := o.Check(); err != nil && count.Units < requested && o.Total-o.Units >= requested {
+		return nil, fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, err)
+	}
+
+	return count, nil
 }
 
 // PlanRepayment plans only the withdrawal of the units that rolled versions lack for their late payments. adding is

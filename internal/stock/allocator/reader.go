@@ -54,12 +54,16 @@ func (rd *Reader) Read(ctx context.Context, counter *stockcount.Counter, v reser
 		return r, err
 	}
 	r.Offer = offers[0]
-	r.Unreachable = books.Check() == nil && books.Version.Count > 1 && slices.ContainsFunc(books.Pairs(), func(p transfer.Pair) bool {
-		return owes(p) && (p.Held || !books.Version.MayTransfer(p.Transfer.Donor, p.Transfer.Donor))
-	})
+	r.Unreachable = books.Check() == nil && hasUnreachableWithdrawal(books)
 	r.Short, err = rd.shortBuckets(ctx, v, r.Offer)
 	r.Short = append(r.Short, withSurplus(books)...)
 	return r, err
+}
+
+func hasUnreachableWithdrawal(books transfer.Books) bool {
+	return books.Version.Count > 1 && slices.ContainsFunc(books.Pairs(), func(p transfer.Pair) bool {
+		return owes(p) && (p.Held || !books.Version.MayTransfer(p.Transfer.Donor, p.Transfer.Donor))
+	})
 }
 
 // withSurplus returns the buckets whose initial stock somebody has raised. The count does not see that.

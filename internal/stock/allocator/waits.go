@@ -13,7 +13,7 @@ import (
 
 // LongWaits returns the orders that have lacked a unit for [pgstore.UnitPatience]. A covered one is no oversale: an
 // undecided reservation holds the unit that it will get, its version was rolled and the SKU has a unit for each order,
-// or the stock row covers it as a late payment of a replaced round.
+// or the stock row covers it as a late payment.
 func (k *Keeper) LongWaits(ctx context.Context) (covered, uncovered []pgstore.UnitWait, _ error) {
 	waits, err := k.postgres.LongUnitWaits(ctx)
 	if err != nil {

@@ -43,7 +43,7 @@ func init() {
 // cancel out, so the operator must still vouch for the restock.
 func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservation.VersionID) (texts.Text, error) {
 	count, err := a.keeper().Plan(ctx, v, ledger.Permission{})
-	noCounter := texts.Say("approval.no_own_counter", "task", task, "flags", texts.VersionFlags(v))
+	noCounter := adviceWithoutCounter(count.Seen, task, v)
 	if count.Seen.Chain.Derived() { // such a counter is inferred from the orders, so it always seems to have fallen with them
 		return noCounter, nil
 	}
@@ -74,6 +74,22 @@ func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservatio
 	}
 
 	return texts.Say("approval.not_restocked", "sold", sold, "active", active), nil
+}
+
+// adviceWithoutCounter says how the units of deleted orders get back on sale if no counter can prove their restock. `--add` needs
+// free units beyond the quota. Without enough of those, `--follow` offers the restocked units themselves.
+func adviceWithoutCounter(o stockcount.Offer, task int64, v reservation.VersionID) texts.Text {
+	beyondQuota := o.Total - o.Facts().Granted()
+	if o.Chain.ShowsFree() {
+		beyondQuota = o.Chain.Surplus()
+	}
+
+	step := texts.Say("approval.no_own_counter_add", "flags", texts.VersionFlags(v))
+	if beyondQuota < max(o.Idle, 1) {
+		step = texts.Say("approval.no_own_counter_follow", "flags", texts.VersionFlags(v))
+	}
+
+	return texts.Sentences(texts.Say("approval.no_own_counter", "task", task), step)
 }
 
 // whyLayoutInDoubt returns a refusal if, after a roll, it is unknown which versions' orders the sold counter covers.

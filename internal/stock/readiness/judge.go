@@ -134,6 +134,9 @@ func (k Stock) judge(sales []Sale) (all []Finding) {
 		free := max(row.Free, 0)
 
 		switch {
+		case found && k.takenUnasked[s.VersionID] > 0:
+			what := texts.Say("ready.withheld", "free", free, "withheld", k.takenUnasked[s.VersionID], "units", s.units+k.takenUnasked[s.VersionID])
+			all = append(all, s.finding(FreeUnits, NotReady, what, texts.Say("ready.withheld_step", "flags", texts.VersionFlags(s.VersionID))))
 		case found && free < s.units:
 			step := texts.Say("ready.short_step", "flags", texts.VersionFlags(s.VersionID))
 			if s.planned {

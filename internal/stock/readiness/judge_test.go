@@ -87,6 +87,7 @@ func TestJudge(t *testing.T) {
 		{"a shared row", "ready", func(*shop) {}},
 		{"its own row", "ready", func(s *shop) { s.showRow(10, 1) }},
 		{"one unit short", "not_ready free_units", func(s *shop) { s.showRow(9, 1) }},
+		{"withheld unasked", "not_ready free_units", func(s *shop) { s.stock.takenUnasked = map[reservation.VersionID]int64{version(1): 1} }},
 		{"an overdrawn row", "not_ready free_units", func(s *shop) { s.showRow(-2, 1) }},
 		{"another version's row", "not_ready stock_row", func(s *shop) { s.showRow(10, 0) }},
 		{"no stock view", "ready stock_row", func(s *shop) { s.stock = Stock{} }},

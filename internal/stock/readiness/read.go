@@ -23,9 +23,10 @@ const Patience = 3 * time.Second
 type Stock struct {
 	Err error // why it is unknown
 
-	rows      pgstore.StockRows
-	reference bool                           // the table is shop.stock
-	dismissed map[reservation.VersionID]bool // an operator has said that the sale needs no row
+	rows         pgstore.StockRows
+	reference    bool                            // the table is shop.stock
+	dismissed    map[reservation.VersionID]bool  // an operator has said that the sale needs no row
+	takenUnasked map[reservation.VersionID]int64 // see [pgstore.Store.TakenUnasked]
 }
 
 // ReadStock queries the stock view once for all sales.
@@ -54,6 +55,10 @@ func ReadStock(ctx context.Context, store *pgstore.Store, sales []Sale) (k Stock
 	k.dismissed = map[reservation.VersionID]bool{}
 	for _, scope := range scopes {
 		_, k.dismissed[scope.VersionID()] = dismissed[scope.Tag()]
+	}
+
+	if k.takenUnasked, err = store.TakenUnasked(ctx, versions); err != nil {
+		return Stock{Err: err}
 	}
 	k.reference, k.Err = store.HasReferenceStock(ctx)
 

@@ -4,11 +4,11 @@ package reselling_test
 
 import (
 	"encoding/json"
-	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
 )
@@ -42,26 +42,65 @@ func (s *sale) printStored(report *reconcile.Report, format string) string {
 	return out.String()
 }
 
-func TestLatePaymentsBeyondTheQuotaGetOnePieceOfAdvice(t *testing.T) {
+func TestCoveredLatePaymentsAreOnlyANotice(t *testing.T) {
 	t.Parallel()
 
-	for _, orders := range []int{1, 3} {
-		t.Run(strconv.Itoa(orders), func(t *testing.T) {
-			s := newWarehouse(t, 4, 400, freeColumn)
-			s.payBeyondQuota(orders)
+	for name, c := range map[string]struct {
+		columns string
+		goods   int64
+		closed  bool
+	}{
+		"free":                 {freeColumn, 400, false},
+		"free, closed":         {freeColumn, 400, true},
+		"counter":              {counterColumns, 400, false},
+		"counter, just enough": {counterColumns, 7, false},
+		"counter, closed":      {counterColumns, 400, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newWarehouse(t, 4, c.goods, c.columns)
+			s.payBeyondQuota(3)
+			if c.closed {
+				s.sql(`UPDATE seckill.scope SET state = 'CLOSED'`)
+				s.do("hset", s.scope.MetaKey(), "state", "CLOSED")
+			}
+			s.must(s.twice().Err)
+			s.sql(`UPDATE seckill.order_without_unit SET noted_at = noted_at - interval '2 minutes'`)
 
-			for _, report := range []*reconcile.Report{s.compare(reconcile.Options{}), s.repair()} {
-				s.equal("the verdict", report.Verdict, reconcile.VerdictDrift)
-				s.equal("oversold", report.Summary[reconcile.CheckOversold], 1)
-				s.equal("tasks", len(report.Tasks(func(string) bool { return true })), 1)
-				s.equal("the advice", strings.Count(s.printStored(report, "table"), fmt.Sprintf("--add %d ", orders)), 1)
+			for _, report := range []*reconcile.Report{s.compare(reconcile.Options{}), s.repair(), s.compare(reconcile.Options{Deep: true})} {
+				s.equal("the verdict", report.Verdict, reconcile.VerdictConsistent)
+				s.equal("tasks", len(report.Tasks(func(string) bool { return true })), 0)
 
-				for _, format := range []string{"table", "markdown", "html", "json"} {
-					for _, wrong := range []string{"scope pause", "recount", "has lost", "--repair"} {
-						s.equal(format+" says "+wrong, strings.Contains(s.printStored(report, format), wrong), false)
-					}
+				printed := s.printStored(report, "table")
+				s.equal("the notice is in "+printed, strings.Contains(printed, "late payments exceed the quota"), true)
+				for _, wrong := range []string{"scope pause", "recount", "--add", "--repair"} {
+					s.equal(wrong+" is in "+printed, strings.Contains(printed, wrong), false)
 				}
 			}
+
+			s.equal("covered and uncovered orders", s.longWaits(), []int{3, 0})
+			s.equal("the sale report", s.unitsInReport(), []salereport.Count{7, 7, 0, 0})
+
+			s.cancel("after-buyer0")
+			s.want(s.twice(), "returned=1", 0)
+			s.equal("after the next free unit", s.longWaits(), []int{2, 0})
+		})
+	}
+}
+
+func TestLatePaymentsThatDeductNothingFromAnEmptyRowAreOversold(t *testing.T) {
+	t.Parallel()
+
+	for name, columns := range map[string]string{"counter": counterColumns, "free": freeColumn} {
+		t.Run(name, func(t *testing.T) {
+			s := newWarehouse(t, 4, 4, columns)
+			s.payBeyondQuota(3)
+			s.sql(`UPDATE shop.stock SET sold = 4`)
+			s.must(s.twice().Err)
+			s.sql(`UPDATE seckill.order_without_unit SET noted_at = noted_at - interval '2 minutes'`)
+
+			s.equal("oversold", slices.Contains(kindsAndCauses(s.repair()), "oversold active"), true)
+			s.equal("covered and uncovered orders", s.longWaits(), []int{0, 3})
+			s.equal("the sale report", s.unitsInReport(), []salereport.Count{4, 7, 0, -3})
 		})
 	}
 }

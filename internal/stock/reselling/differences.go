@@ -131,6 +131,10 @@ func (s *sweep) review(ctx context.Context, v *version, c pgstore.ShopCounter, d
 		counted = err == nil
 	}
 
+	if counted && difference.Chain.LacksOwnCounter() {
+		v.tally = readTally(difference.Chain)
+	}
+
 	sameTotal := c.Total == last.Total || (c.FreeOnly && last.FreeOnly)
 	switch {
 	case !counted:

@@ -35,6 +35,10 @@ type version struct {
 	cancelled map[reservation.Scope][]reservation.Ref
 	lines     []pgstore.OrderRef // the inactive lines of its orders
 	waiver    waiver
+
+	totalIsLower bool          // the shop lacks units that Redis would offer after the returns
+	tally        *tallyReading // nil unless this sweep has counted it
+	holds        bool          // a cancelled order still holds a unit
 }
 
 // locate groups the reservations of orders by their scopes, each once.

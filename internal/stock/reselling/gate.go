@@ -40,6 +40,7 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 		return nil, err
 	}
 	v.waiver = waiverOf(r.Offer)
+	v.totalIsLower = r.Plan(true, ledger.Permission{}).TooMany > 0
 	return &r, nil
 }
 
@@ -65,10 +66,10 @@ type obstacle struct {
 	detail string
 }
 
-// obstacleIn is the gate of all returns: the shop's counter differs from its orders by just what is booked, Redis
-// offers no unit that the shop lacks, and the bucket is not short. Returning only as many as the shop has back would
-// not do, since two passes at once could each spend the same unit. Without the view of the shop's stock,
-// returns.enabled is the shop's word for the first two.
+// obstacleIn is the gate of all returns: the shop's counter differs from its orders by just what is booked, no correction
+// is due, and the bucket is not short. A lower total is no obstacle, because [sweep.writeOff] precedes each return then. Returning only
+// as many as the shop has back would not do, since two passes at once could each spend the same unit. Without the view of the
+// shop's stock, returns.enabled is the shop's word for the first two.
 func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Reading) obstacle {
 	if r == nil {
 		return s.obstacleUnread(scope.VersionID())
@@ -111,8 +112,8 @@ func (s *sweep) obstacleAfterSelling(scope reservation.Scope, r *allocator.Readi
 }
 
 func obstacleInRedis(scope reservation.Scope, r *allocator.Reading) obstacle {
-	switch {
-	case r.Plan(true, ledger.Permission{}).Lacks() > 0:
+	switch plan := r.Plan(true, ledger.Permission{}); {
+	case plan.Lacks() > plan.TooMany: // units must be withheld or repaid first
 		return obstacle{reason: ReasonOffersTooMany}
 	case slices.Contains(r.Short, scope.Bucket):
 		return obstacle{reason: ReasonShort}

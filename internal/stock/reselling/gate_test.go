@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -83,15 +83,34 @@ func TestOrdersThatMoveNoCounterAreNoticed(t *testing.T) {
 	s.want(s.sweep(), "", 2)
 }
 
-func TestResellingWaitsWhileTheShopsTotalIsTooLow(t *testing.T) {
-	s := newSelling(t, 4)
-	s.cancel(s.sell(4)[:2]...)
-	s.sql(`UPDATE shop.stock SET total = 3`)
-	s.want(s.twice(), "offers_too_many=2", 0)
-	s.equal("the task", kindsAndCauses(s.repair()), []string{"offers_too_many shop_has_fewer"})
-	s.approve(ledger.Permission{Lower: true})
-	s.want(s.twice(), "returned=2", 1)
-	s.wantClean()
+// A sale of 10 units has 2 cancelled orders when its total falls.
+func TestALowerTotalTakesTheUnitsOfCancelledOrdersFirst(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		sold                    int
+		total, available, after int64 // after the total is 10 again
+		tooMany                 []string
+	}{
+		"one of them":    {sold: 10, total: 9, available: 1, after: 2},
+		"both":           {sold: 10, total: 8, available: 0, after: 2},
+		"three units on": {sold: 4, total: 5, available: 6, after: 8, tooMany: []string{"offers_too_many shop_has_fewer"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSelling(t, 10)
+			s.cancel(s.sell(c.sold)[:2]...)
+			s.sql(`UPDATE shop.stock SET total = $1`, c.total)
+			s.equal("the tasks before the returns", kindsAndCauses(s.repair()), c.tooMany)
+
+			s.want(s.twice(), "returned=2", c.available)
+			s.want(s.twice(), "", c.available)
+			s.equal("the tasks after them", kindsAndCauses(s.repair()), c.tooMany)
+
+			s.sql(`UPDATE shop.stock SET total = 10`)
+			s.want(s.twice(), "", c.after)
+			s.wantClean()
+		})
+	}
 }
 
 func TestNoUnitIsAddedToABucketThatIsShort(t *testing.T) {
@@ -205,7 +224,7 @@ func TestNoBuyerOvertakesAWaitingOrder(t *testing.T) {
 		r := transfer.SupplyRequest{Key: s.scope.VersionID(), Units: units, ID: fmt.Sprint("delivery", bucket), Actor: "alice"}
 		s.must(operator.BeginAdjustment(t.Context(), r, []transfer.Transfer{{
 			ID: transfer.NewID(), Key: r.Key, Donor: transfer.Shop, Receiver: int64(bucket), Amount: units, Booked: units, State: transfer.Out, RequestID: r.ID,
-		}}, false))
+		}}, pgstore.Backing{}))
 	}
 	k = k.Through(watched{s.redis, func() {
 		for bucket := range int64(2) {

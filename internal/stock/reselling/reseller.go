@@ -50,6 +50,7 @@ type Reseller struct {
 	settled        map[reservation.Scope]settledOrders
 	cancelledLines map[reservation.VersionID]map[reservation.Ref]int // a line that disappears may be a late payment
 	agreed         map[reservation.VersionID]agreement
+	tallies        map[reservation.VersionID]tallyMemory
 	standing       map[reservation.VersionID]standing // differences, and leftovers of rolled versions, that await the grace
 
 	restUntil time.Time

@@ -37,11 +37,32 @@ func (s *sweep) returnUnits(ctx context.Context, v *version, scope reservation.S
 		}
 		if !s.act {
 			s.wait(ReasonDue, "", page...)
-		} else if err := s.runScripts(ctx, v, scope, page); err != nil {
+			continue
+		}
+		if page, err = s.writeOff(ctx, v, scope, page); err != nil {
+			return err
+		}
+		if err := s.runScripts(ctx, v, scope, page); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// writeOff keeps the members' units off sale as far as the shop's total has lost them, and returns those that may be returned.
+// It comes after all other checks, so that no more units are taken off sale without an operator than are then returned.
+func (s *sweep) writeOff(ctx context.Context, v *version, scope reservation.Scope, members []reservation.Member) ([]reservation.Member, error) {
+	if !v.totalIsLower || len(members) == 0 || s.onlyForOrders(v, scope) {
+		return members, nil
+	}
+
+	safe, err := s.keeper.WriteOff(ctx, v.VersionID, int64(len(members)))
+	if !safe {
+		s.wait(ReasonOffersTooMany, "", members...)
+		return nil, unlessRefused(err)
+	}
+
+	return members, nil
 }
 
 // halt returns what forbids returns in the scope now. It runs after the snapshot, so that it notices a PostgreSQL

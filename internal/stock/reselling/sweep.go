@@ -72,15 +72,20 @@ func (s *sweep) run(ctx context.Context) {
 		s.correctStock(ctx, versions)
 	}
 
-	withCancellations := slices.DeleteFunc(versions, func(v *version) bool { return len(v.scopes) == 0 || s.timedOut(v) })
+	withCancellations := slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return len(v.scopes) == 0 || s.timedOut(v) })
 	for some := range slices.Chunk(withCancellations, versionsAtOnce) {
 		// The hashes come first. A hash read after the snapshot could hold a unit that the order has taken since.
 		holders := s.readHolders(ctx, some)
 		for _, v := range some {
+			v.holds = len(holders[v.VersionID]) > 0
 			s.resell(ctx, v, holders[v.VersionID])
 		}
 
 		s.repayDebts(ctx, some) // a debt that a count has found blocks their returns
+	}
+
+	if s.whole && s.act {
+		s.fail(s.noteTallies(ctx, versions))
 	}
 }
 

@@ -153,3 +153,13 @@ func TestAWriteOffInASecondRoundShowsOnlyRealNumbers(t *testing.T) {
 	s.want(s.twice(), "", 3)
 	s.wantTasks()
 }
+
+func TestResellingNeedsNoPrivilegeOnTheTallies(t *testing.T) {
+	s := newWarehouse(t, 24, 400, counterColumns)
+	s.sql(`REVOKE ALL ON seckill.stock_tally FROM seckill_daemon`)
+	s.startNextRound(7, 24)
+	s.want(s.sweep(), "", 24)
+
+	s.cancel(s.sell(24)...)
+	s.want(s.twice(), "returned=24", 24)
+}

@@ -1,6 +1,7 @@
 package reselling_test
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 
@@ -85,4 +86,64 @@ func TestOnlyARowThatShowsTheRestockWaivesMaxReturn(t *testing.T) {
 			s.equal("a task is open", len(s.tasks()) > 0, c.returned < 24)
 		})
 	}
+}
+
+// The daemon watches a sale of 24 units, whose orders all become inactive around a restart.
+func TestTheTallyDecidesWhatTheDifferenceCannot(t *testing.T) {
+	t.Parallel()
+
+	const delivery, regularOrder = `UPDATE shop.warehouse SET goods = goods + 100`, `UPDATE shop.warehouse SET regular = regular + 1`
+
+	for name, c := range map[string]struct {
+		columns          string
+		reset, restocked bool
+		earlier, during  string
+		returned         int64
+	}{
+		"surplus":                           {columns: freeColumn, restocked: true, returned: 24},
+		"surplus, wrong view":               {columns: freeColumn, returned: 20},
+		"an earlier regular order":          {columns: freeColumn, restocked: true, earlier: regularOrder, returned: 24},
+		"a regular order in the wave":       {columns: freeColumn, restocked: true, during: regularOrder, returned: 20},
+		"an earlier delivery, a wrong view": {columns: freeColumn, earlier: delivery, returned: 20},
+		"reset row":                         {columns: counterColumns, reset: true, restocked: true, returned: 24},
+		"reset row, wrong view":             {columns: counterColumns, reset: true, returned: 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newWarehouse(t, 24, 400, c.columns)
+			if c.reset {
+				s.startNextRound(24, 24)
+				s.sql(`UPDATE shop.stock SET sold = 0`)
+			}
+			s.must(s.sweep().Err)
+
+			buyers := s.sell(24)
+			s.sql(cmp.Or(c.earlier, `SELECT`))
+			s.must(s.sweep().Err)
+
+			if c.restocked {
+				s.cancel(buyers...)
+			} else {
+				s.refund(buyers...)
+			}
+			s.sql(cmp.Or(c.during, `SELECT`))
+
+			s.job = s.reseller()
+			s.must(s.twice().Err)
+			s.equal("available", s.available(), c.returned)
+		})
+	}
+}
+
+func TestTheTallyFollowsRegularOrdersBetweenTwoWaves(t *testing.T) {
+	s := newWarehouse(t, 30, 400, freeColumn)
+	buyers := s.sell(30)
+	s.cancel(buyers[0])
+	s.want(s.twice(), "returned=1", 1)
+
+	s.sql(`UPDATE shop.warehouse SET regular = 50`)
+	s.want(s.sweep(), "", 1)
+	s.want(s.sweep(), "", 1)
+
+	s.cancel(buyers[1:]...)
+	s.want(s.twice(), "returned=29", 30)
 }

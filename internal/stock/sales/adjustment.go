@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/allocator"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -36,6 +37,7 @@ type Adjusted struct {
 	Doubtful  int64 // free units of the shop's row that were not followed, because late payments may have used them
 
 	repayment allocator.Plan
+	backing   pgstore.Backing
 }
 
 // Errors of a stock adjustment that was begun. They come with an [Adjusted].
@@ -88,7 +90,7 @@ func (m *Manager) beginAdjustment(ctx context.Context, s Adjustment, planned Adj
 	if s.OnlyProven {
 		return m.postgres.BeginProvenCarry(ctx, s.SupplyRequest, planned.Rows)
 	}
-	return m.postgres.BeginAdjustment(ctx, s.SupplyRequest, planned.Rows, s.TotalRaised)
+	return m.postgres.BeginAdjustment(ctx, s.SupplyRequest, planned.Rows, planned.backing)
 }
 
 // repayer counts the units of cancelled orders as offered, since the daemon may resell them.
@@ -134,7 +136,7 @@ func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, e
 	if err != nil {
 		return Adjusted{}, err
 	}
-	result := Adjusted{ID: s.ID, OwnStock: !reference}.from(books)
+	result := Adjusted{ID: s.ID, OwnStock: !reference, backing: pgstore.Backing{TotalRaised: s.TotalRaised}}.from(books)
 	if result.Repeated = len(result.Rows) > 0; result.Repeated {
 		return result, errors.Join(s.matches(result.Rows), books.Check())
 	}
@@ -163,7 +165,12 @@ func (m *Manager) planNewAdjustment(ctx context.Context, s Adjustment, result Ad
 	if result.Rows, err = planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
 		return Adjusted{}, err
 	}
-	if err := m.postgres.CheckAdjustment(ctx, s.SupplyRequest, s.TotalRaised); err != nil {
+	if s.Units > 0 && result.OwnStock {
+		if result.backing.Count, err = m.allocator.Addable(ctx, books, s.Units); err != nil {
+			return Adjusted{}, err
+		}
+	}
+	if err := m.postgres.CheckAdjustment(ctx, s.SupplyRequest, result.backing); err != nil {
 		return Adjusted{}, err
 	}
 	if s.DryRun {

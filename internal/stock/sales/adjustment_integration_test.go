@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/transfer"
 )
@@ -75,7 +76,7 @@ func TestConcurrentAdjustmentsCountOnce(t *testing.T) {
 		plan, err := b.Adjustment(t.Context(), s)
 		b.succeeds(err)
 		calls = append(calls,
-			func() { _ = b.Postgres.BeginAdjustment(t.Context(), s.SupplyRequest, plan.Rows, false) },
+			func() { _ = b.Postgres.BeginAdjustment(t.Context(), s.SupplyRequest, plan.Rows, pgstore.Backing{}) },
 			func() { _ = b.Postgres.BookWithdrawal(t.Context(), withdrawal, 4) })
 	}
 	var all sync.WaitGroup

@@ -25,5 +25,5 @@ func (m *Manager) planRecovery(ctx context.Context, s Adjustment, result Adjuste
 	if s.DryRun {
 		result.Units, result.Total = s.Units, result.Total+s.Units
 	}
-	return result, m.postgres.CheckAdjustment(ctx, s.SupplyRequest, s.TotalRaised)
+	return result, m.postgres.CheckAdjustment(ctx, s.SupplyRequest, result.backing)
 }

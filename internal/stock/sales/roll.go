@@ -66,7 +66,7 @@ type RolledSKU struct {
 	SKUID   string
 	From    int64
 	To      int64
-	Sold    int64 // units of the old version that stay sold
+	Sold    int64 // the old version's active orders; in shop.stock, its counter
 	Left    int64 // units of the new version
 	Buckets int64 // of the new version
 	Open    bool  // false: it is prepared, and opened by another call
@@ -355,6 +355,10 @@ func (c closing) registerSuccessors(ctx context.Context, old []ending, steps []p
 	if err != nil {
 		return nil, err
 	}
+	orders, err := c.postgres.CountOrders(ctx, ids)
+	if err != nil {
+		return nil, err
+	}
 	rolled := make([]pgstore.Rolled, len(old))
 	for i, v := range old {
 		if available := proved.available(v); unsold[i] < available {
@@ -365,7 +369,10 @@ func (c closing) registerSuccessors(ctx context.Context, old []ending, steps []p
 			c.roll.notef("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
 				v.last.SKUID, c.roll.To, given[i], v.last.Version, unsold[i])
 		}
-		rolled[i] = pgstore.Rolled{Sold: stocks[i].Registered - given[i], Left: given[i], Doubtful: proved.endings[v.last.SKUID].Doubtful}
+		rolled[i] = pgstore.Rolled{Left: given[i], Doubtful: proved.endings[v.last.SKUID].Doubtful}
+		for _, n := range orders[i] {
+			rolled[i].Sold += n.Active + n.Unknown
+		}
 	}
 	return rolled, nil
 }

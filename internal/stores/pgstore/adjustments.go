@@ -36,9 +36,21 @@ func lockVersion(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error 
 	return err
 }
 
+// Backing is what an addition rests on, besides the total in the stock view.
+type Backing struct {
+	TotalRaised bool // an operator's word, for a version that the view does not show
+	Count       *AddableCount
+}
+
+// AddableCount is what a count of Redis and the orders has found for a row with a counter.
+type AddableCount struct {
+	Units    int64 // see [ledger.Sale.Addable]
+	TakenOff int64 // the withheld and followed units of that moment
+}
+
 // CheckAdjustment makes the checks of [Store.BeginAdjustment], and changes nothing.
-func (s *Store) CheckAdjustment(ctx context.Context, r transfer.SupplyRequest, totalRaised bool) error {
-	_, err := checkAdjustment(ctx, s.pool, r, totalRaised)
+func (s *Store) CheckAdjustment(ctx context.Context, r transfer.SupplyRequest, backing Backing) error {
+	_, err := checkAdjustment(ctx, s.pool, r, backing)
 	return failed("check the stock adjustment", err)
 }
 
@@ -52,7 +64,7 @@ type adjustable struct {
 
 var errUnopened = fmt.Errorf("%w: the roll to this version is not finished: run `scope roll` again first", transfer.ErrSupplyRefused)
 
-func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, totalRaised bool) (stock adjustable, _ error) {
+func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, backing Backing) (stock adjustable, _ error) {
 	var successor int64
 	var repeated, unopened bool
 	err := db.QueryRow(ctx, `
@@ -72,13 +84,13 @@ func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequ
 	case repeated:
 		err = fmt.Errorf("%w: another operator has just started the same stock adjustment", transfer.ErrSupplyRefused)
 	case r.Units > 0:
-		err = stock.checkAddition(ctx, db, r, totalRaised)
+		err = stock.checkAddition(ctx, db, r, backing)
 	}
 	return stock, err
 }
 
 // checkAddition makes sure that the shop has the units, or will get them.
-func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, totalRaised bool) error {
+func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, backing Backing) error {
 	if stock.Reference && r.From == nil {
 		return mayRaiseReferenceStock(ctx, db)
 	}
@@ -90,12 +102,46 @@ func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r t
 		return checkSurplus(ctx, db, r.Key, r.Units, stock.addition.Units())
 	}
 
-	return stock.checkTotal(r, totalRaised)
+	if err := stock.checkFree(ctx, db, r, backing.Count); err != nil {
+		return err
+	}
+
+	return stock.checkTotal(r, backing.TotalRaised)
+}
+
+// checkFree refuses to make Redis offer more than the row has free. Where the total is the tighter limit, it leaves the refusal
+// to [adjustable.checkTotal], so that the units which it names do fit.
+func (stock *adjustable) checkFree(ctx context.Context, db querier, r transfer.SupplyRequest, count *AddableCount) error {
+	if count == nil {
+		return nil
+	}
+
+	// The daemon may have put units back since the count. The version's lock keeps it from doing so now.
+	var takenOff int64
+	err := db.QueryRow(ctx, `SELECT t.withheld + t.followed FROM seckill.scope_allocation AS a CROSS JOIN LATERAL (`+takenOut+`) AS t
+		WHERE `+ofVersion, versionArgs(r.Key)...).Scan(&takenOff)
+	if err != nil {
+		return err
+	}
+
+	// Carried units always fit, or `status` would advise them for ever. If the row lacks them, they are withheld afterwards.
+	putBack := max(count.TakenOff-takenOff, 0)
+	fitting := max(count.Units-putBack, stock.addition.Units())
+	if r.Units <= fitting || stock.fittingTotal() <= fitting {
+		return nil
+	}
+
+	return tooFewFreeError{free: stock.Total - stock.Sold, lacking: r.Units - fitting, fitting: fitting}
+}
+
+// fittingTotal is how many units the shop's total has beyond the registered ones.
+func (stock *adjustable) fittingTotal() int64 {
+	return stock.Total - stock.overdraft - stock.Registered
 }
 
 // checkTotal makes sure that the shop has raised its total for an addition.
 func (stock *adjustable) checkTotal(r transfer.SupplyRequest, totalRaised bool) (err error) {
-	fitting := stock.Total - stock.overdraft - stock.Registered
+	fitting := stock.fittingTotal()
 
 	switch {
 	case stock.Visible && stock.overdraft > 0 && stock.Total-stock.overdraft < stock.Registered+r.Units:
@@ -122,13 +168,13 @@ func (stock *adjustable) checkTotal(r transfer.SupplyRequest, totalRaised bool) 
 
 // BeginAdjustment puts the rows of a stock adjustment into the journal. For an addition, the same
 // transaction raises the total in shop.stock, which needs seckill_operator. An adopter's total
-// must have been raised before; where no view shows it, totalRaised says so.
-func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer, totalRaised bool) error {
+// must have been raised before; where no view shows it, backing says so.
+func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer, backing Backing) error {
 	return s.change(ctx, "adjust the stock", func(tx pgx.Tx) error {
 		if err := markAdjusted(ctx, tx, r.Key); err != nil {
 			return err
 		}
-		stock, err := checkAdjustment(ctx, batchTx{tx}, r, totalRaised)
+		stock, err := checkAdjustment(ctx, batchTx{tx}, r, backing)
 		if err != nil {
 			return err
 		}
@@ -178,7 +224,7 @@ func (s *Store) beginCarry(ctx context.Context, r transfer.SupplyRequest, rows [
 		if err := markAdjusted(ctx, tx, r.Key); err != nil {
 			return err
 		}
-		stock, err := checkAdjustment(ctx, batchTx{tx}, r, false)
+		stock, err := checkAdjustment(ctx, batchTx{tx}, r, Backing{})
 		if err != nil {
 			return err
 		}

@@ -77,6 +77,45 @@ func (s *Store) Doubts(ctx context.Context) (found []Doubt, _ error) {
 	return found, nil
 }
 
+// LeftBehind is units of the quota that a roll has left off sale, and that the shop has free again.
+type LeftBehind struct {
+	Version reservation.VersionID // on sale
+	Units   int64
+	Serial  int64 // see [Doubt]
+}
+
+// LeftBehind lists [ledger.Chain.LeftBehind] for all versions on sale.
+func (s *Store) LeftBehind(ctx context.Context) (found []LeftBehind, _ error) {
+	const action = "look for withheld units that rolls have left behind"
+
+	chains, err := chainsOnSale(ctx, s.pool, "", "", ledger.Chain.MayHaveLeftBehind)
+	if err != nil || len(chains) == 0 {
+		return nil, failed(action, err)
+	}
+
+	added := map[*chain]map[int64]int64{}
+	err = inBatches(ctx, s.pool, chains, func(c *chain, batch *pgx.Batch) {
+		added[c] = map[int64]int64{}
+		queued := batch.Queue(`SELECT activity_version, sum(booked)::bigint FROM seckill.stock_supply
+			WHERE activity_id = $1 AND sku_id = $2 AND activity_version >= $3 AND kind = 'supply' AND amount > 0 AND refund_of IS NULL
+			GROUP BY 1`, versionArgs(c.id(c.Chain[0].Number))...)
+
+		var version, units int64
+		eachRow(queued, []any{&version, &units}, func() { added[c][version] = units })
+	})
+	if err != nil {
+		return nil, failed(action, err)
+	}
+
+	for _, c := range chains {
+		if units := c.LeftBehind(added[c]); units > 0 {
+			found = append(found, LeftBehind{c.last, units, c.added + 1})
+		}
+	}
+
+	return found, nil
+}
+
 // chainsOnSale returns the counted chains that are on sale, and for whose rows wanted holds.
 func chainsOnSale(ctx context.Context, db batchQuerier, activityID, skuID string, wanted func(ledger.Chain) bool) ([]*chain, error) {
 	chains, err := readChains(ctx, db, activityID, skuID)

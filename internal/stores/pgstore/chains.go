@@ -56,7 +56,7 @@ func rolledSQL(activityID, skuID string) string {
 	return `
 	SELECT a.activity_id, a.sku_id, a.activity_version, a.on_sale, CASE WHEN a.moved_at IS NULL THEN 0 ELSE a.successor END,
 	       coalesce(` + keptByRoll + `, 0), coalesce(a.allocated, a.total) + a.adjusted, t.withheld, t.followed,
-	       t.repaid_in_row, ` + gaveSinceRoll + `, a.left_out, ` + recordedLayout + `, a.served_earlier, a.added, a.moved_at IS NOT NULL OR a.stopped
+	       ` + writtenOff + `, t.repaid_in_row, ` + gaveSinceRoll + `, a.left_out, ` + recordedLayout + `, a.served_earlier, a.added, a.moved_at IS NOT NULL OR a.stopped
 	FROM (
 		SELECT a.*, v.on_sale, v.stopped, v.adjusted, v.added, ` + rowServedEarlier + ` AS served_earlier,
 		       bool_or(a.moved_at IS NOT NULL) OVER (PARTITION BY v.activity_id, v.sku_id) AS rolled FROM (
@@ -82,7 +82,7 @@ type registeredVersion struct {
 func scanRegisteredVersion(row pgx.CollectableRow) (r registeredVersion, err error) {
 	v := &r.facts
 	err = row.Scan(&r.id.ActivityID, &r.id.SKUID, &r.id.Version, &r.onSale, &v.Successor, &v.Kept, &v.Units, &v.Withheld, &v.Followed,
-		&v.RepaidInRow, &v.Gave, &v.LeftOut, &v.Layout, &v.RowServedEarlier, &r.added, &r.final)
+		&v.WrittenOff, &v.RepaidInRow, &v.Gave, &v.LeftOut, &v.Layout, &v.RowServedEarlier, &r.added, &r.final)
 	v.Number = r.id.Version
 
 	return r, err

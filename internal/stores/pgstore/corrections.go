@@ -36,14 +36,17 @@ const takenOut = `
 	FROM (SELECT kind, amount, sum(amount) OVER (PARTITION BY kind ORDER BY created_at) AS so_far FROM seckill.stock_supply
 	      WHERE a.allocated IS NOT NULL AND (activity_id, sku_id, activity_version) = (a.activity_id, a.sku_id, a.activity_version)) AS journal`
 
+// writtenOff is [ledger.Version].WrittenOff of the version a, whose [takenOut] is t. An older release may have put the units back.
+const writtenOff = `least(a.written_off, t.followed)`
+
 // columns returns scope_allocation's withheld and total_offset after the stock correction. With the version's units they add up
 // to what the shop's total should be, which rolls, stock adjustments and release 0.3.0 go by.
 func (b StockCorrection) columns() (withheld, offset int64) {
 	before, c := b.Seen.Corrections, b.Plan
 	carried := c.Carried() - c.Repaid()
 	total := b.Seen.Units + carried + before.Withheld + before.Offset
-	if c.Followed != 0 {
-		total = b.Seen.Total - b.Seen.Chain.Overdraft()
+	if c.Followed != 0 { // a write-off may follow only a part of the way
+		total = b.Seen.Total - b.Seen.Chain.Overdraft() + c.TooMany
 	}
 	total = min(total, b.Seen.Facts().Granted()+carried+max(c.Followed-before.Followed, 0))
 	withheld = max(before.Withheld-c.Withheld, 0)
@@ -63,15 +66,16 @@ func (s *Store) CommitCorrection(ctx context.Context, b StockCorrection) error {
 		if err := markAdjusted(ctx, tx, b.Key); err != nil {
 			return err
 		}
-		_, err := checkAdjustment(ctx, batchTx{tx}, transfer.SupplyRequest{Key: b.Key, ID: b.ID}, true)
+		_, err := checkAdjustment(ctx, batchTx{tx}, transfer.SupplyRequest{Key: b.Key, ID: b.ID}, Backing{})
 		if ownRoll := b.Opening && errors.Is(err, errUnopened); err != nil && !ownRoll {
 			return err
 		}
 		withheld, offset := b.columns()
 		tag, err := tx.Exec(ctx, `UPDATE seckill.scope_allocation SET sold_difference = $4, withheld = $5, total_offset = $8, bookings = bookings + 1,
-			repaid_from_row = repaid_from_row + $9
+			repaid_from_row = repaid_from_row + $9, written_off = $10, taken_unasked = greatest(taken_unasked - $11, 0)
 			WHERE `+ofVersion+` AND bookings = $6 AND allocated + (SELECT sum(added - withdrawn) FROM seckill.scope WHERE `+ofVersion+`) = $7::bigint`,
-			versionArgs(b.Key, b.Plan.Difference, withheld, b.Seen.Corrections.Revision, b.Seen.Units, offset, b.Plan.RepaidFromRow)...)
+			versionArgs(b.Key, b.Plan.Difference, withheld, b.Seen.Corrections.Revision, b.Seen.Units, offset, b.Plan.RepaidFromRow,
+				b.Seen.Facts().WrittenOff-b.Plan.WrittenOff, b.Plan.Withheld+b.Plan.Followed)...)
 		if err != nil {
 			return err
 		}

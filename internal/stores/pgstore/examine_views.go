@@ -105,6 +105,7 @@ func (s *Store) examineStockView(ctx context.Context) servicehealth.View {
 	})
 
 	health := servicehealth.View{Scanned: scanned, FreeOnly: view.freeOnly, Err: failed("explain the query for a SKU's stock", err)}
+	health.IgnoresFree = view.hasFree && !view.freeOnly
 	if err == nil && view.freeOnly && view.versionType != 0 {
 		err = s.pool.QueryRow(ctx, `SELECT NOT `+viewReadsRegistry).Scan(&health.OwnVersions)
 		health.Err = failed("read the definition of seckill.stock_evidence", err)

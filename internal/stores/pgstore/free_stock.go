@@ -75,7 +75,7 @@ func checkSurplus(ctx context.Context, db batchQuerier, v reservation.VersionID,
 	return nil
 }
 
-// tooFewFreeError is [ErrTotalNotRaised] for a row whose total means nothing to the sale.
+// tooFewFreeError is [ErrTotalNotRaised] for a row that lacks free units, whatever its total.
 type tooFewFreeError struct{ free, lacking, fitting int64 }
 
 func (e tooFewFreeError) Error() string {

@@ -91,7 +91,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 		return s.NoteTransfers(ctx, []transfer.Change{{ID: "t1", From: transfer.Planned, To: transfer.Done}})
 	},
 	"BeginAdjustment": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
-		return s.BeginAdjustment(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil, true)
+		return s.BeginAdjustment(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil, pgstore.Backing{})
 	},
 	"BeginProvenCarry": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.BeginProvenCarry(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil)
@@ -191,7 +191,7 @@ var free = []string{
 
 	// What Redis should offer.
 	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Doubts", "Indebted", "Leftovers", "Owed", "Recipients", "ShopCounters",
-	"FreeStock", "SharingRow", "StockRows",
+	"ConfirmTakenUnits", "LeftBehind", "NoteTallies", "TakenUnasked", "Tally", "FreeStock", "SharingRow", "StockRows",
 
 	// The reference stock.
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "ShopStocks", "StockCaps",

@@ -22,6 +22,8 @@ const unitWaitsRead = 1000
 type UnitWait struct {
 	reservation.Ref
 	Lasted time.Duration
+	// BeyondQuota marks a late payment that the shop's table covers: see [ledger.Chain.CoversExcess]. The store leaves it false.
+	BeyondQuota bool
 }
 
 // LongUnitWaits lists the oldest orders that are still active, have been noted for [UnitPatience], and that nobody has

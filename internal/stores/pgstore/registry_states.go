@@ -195,11 +195,12 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]r
 		)
 		SELECT EXISTS (SELECT FROM seckill.accepted_difference),
 		       k.activity_id, k.sku_id, k.newest, k.since, s.activity_version, s.allocated, s.buckets, s.starts_at, s.ends_at,
-		       s.sold_difference, s.withheld, s.total_offset, s.bookings, s.followed, s.repaid_in_row, s.gave, s.left_out,
+		       s.sold_difference, s.withheld, s.total_offset, s.bookings, s.followed, s.still_written_off, s.repaid_in_row, s.gave, s.left_out,
 		       s.next, s.kept, s.layout, s.served_earlier, `+bucketColumns+`
 		FROM chosen AS k CROSS JOIN LATERAL (
 			SELECT s.*, coalesce(a.allocated, a.total) AS allocated, a.buckets, a.sold_difference, a.bookings,
-			       t.withheld, t.followed, t.repaid_in_row, `+gaveSinceRoll+` AS gave, a.left_out, a.withheld + a.total_offset - t.withheld AS total_offset,
+			       t.withheld, t.followed, `+writtenOff+` AS still_written_off, t.repaid_in_row,
+			       `+gaveSinceRoll+` AS gave, a.left_out, a.withheld + a.total_offset - t.withheld AS total_offset,
 			       coalesce(a.successor, 0) AS next, `+keptByRoll+` AS kept, `+recordedLayout+` AS layout, `+rowServedEarlier+` AS served_earlier
 			FROM seckill.scope AS s CROSS JOIN LATERAL (SELECT * FROM seckill.scope_allocation
 				WHERE (activity_id, sku_id, activity_version) = (s.activity_id, s.sku_id, s.activity_version) OFFSET 0) AS a
@@ -219,7 +220,7 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]r
 	_, err = pgx.ForEachRow(rows, []any{
 		&anyAccepted, &sku.ActivityID, &sku.SKUID, &sku.Newest, &since, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt,
 		&v.Booked.Difference, &v.Booked.Withheld, &v.Booked.Offset, &v.Booked.Revision, &v.Booked.Followed,
-		&journal.RepaidInRow, &journal.Gave, &journal.LeftOut, &v.Successor, &v.Kept, stockcount.LayoutField(&v), stockcount.RowServedEarlierField(&v),
+		&journal.WrittenOff, &journal.RepaidInRow, &journal.Gave, &journal.LeftOut, &v.Successor, &v.Kept, stockcount.LayoutField(&v), stockcount.RowServedEarlierField(&v),
 		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied,
 	}, func() error {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != sku.ActivityID || skus[n-1].SKUID != sku.SKUID {

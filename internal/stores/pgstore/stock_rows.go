@@ -25,7 +25,6 @@ type StockRow struct {
 // StockRows is what the stock view shows for some versions. It is zero without that view.
 type StockRows struct {
 	HasView bool
-	Shown   []StockRow                         // all rows of their activities
 	Serving map[reservation.VersionID]StockRow // lacks the versions that no row serves
 }
 
@@ -47,7 +46,6 @@ func (s *Store) StockRows(ctx context.Context, versions []reservation.VersionID)
 	byVersion := map[reservation.VersionID]StockRow{}
 	bySKU := map[[2]string]shownRow{} // any row of the SKU
 	for _, row := range shown {
-		rows.Shown = append(rows.Shown, row.StockRow)
 		byVersion[row.ShownUnder] = row.StockRow
 		bySKU[[2]string{row.ShownUnder.ActivityID, row.ShownUnder.SKUID}] = row
 	}

@@ -16,6 +16,7 @@ type stockView struct {
 	activity, sku idColumn
 	versionType   uint32 // 0: it has no such column
 	freeOnly      bool   // it shows free instead of total and sold
+	hasFree       bool
 }
 
 // stockColumnsSQL lists the view's columns with their types, following each domain to its base type. It reads only the
@@ -61,6 +62,8 @@ func describeStockView(ctx context.Context, db querier) (stockView, error) {
 			view.sku = c
 		case "activity_version":
 			view.versionType = c.typ
+		case "free":
+			view.hasFree = true
 		}
 	}
 

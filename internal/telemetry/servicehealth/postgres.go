@@ -118,6 +118,7 @@ type View struct {
 
 	FreeOnly    bool // the stock view shows free instead of total and sold
 	OwnVersions bool // and yet it names versions that are not from the registry
+	IgnoresFree bool // it shows free beside total and sold
 }
 
 // TableScan is a sequential scan in a query's plan.

@@ -926,11 +926,25 @@
   test: TestOnlyWhatWasWithheldIsPutBack
 
 - name: return although the shop's total is too low
-  file: internal/stock/reselling/gate.go
-  find: ".Lacks() > 0:"
-  replace: ".Lacks() < 0:"
+  file: internal/stock/reselling/return_units.go
+  find: "if !v.totalIsLower ||"
+  replace: "if true ||"
   package: internal/stock/reselling
-  test: TestResellingWaitsWhileTheShopsTotalIsTooLow
+  test: TestALowerTotalTakesTheUnitsOfCancelledOrdersFirst
+
+- name: waive max_return although the tally has fallen
+  file: internal/stock/reselling/waiver.go
+  find: "known && fall == 0"
+  replace: "known"
+  package: internal/stock/reselling
+  test: TestTheTallyDecidesWhatTheDifferenceCannot
+
+- name: cover late payments that have deducted nothing
+  file: internal/rules/ledger/beyond_quota.go
+  find: "case v.Row.Sold < v.orders():"
+  replace: "case false:"
+  package: internal/rules/ledger
+  test: TestOnlyLatePaymentsThatHaveTheirGoodsAreCovered
 
 - name: return into a bucket that is short
   file: internal/stock/reselling/gate.go
@@ -1121,7 +1135,7 @@
 
 - name: waive max_return despite a surplus
   file: internal/stock/reselling/waiver.go
-  find: " && o.Chain.Surplus() <= 0"
+  find: " && !w.hasSurplus"
   replace: " && true"
   package: internal/stock/reselling
   test: TestOnlyARowThatShowsTheRestockWaivesMaxReturn

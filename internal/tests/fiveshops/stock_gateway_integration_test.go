@@ -221,7 +221,7 @@ func TestThePlanTriesTheStockSelect(t *testing.T) {
 
 	for query, refusal := range map[string]string{
 		";":                                   "the file is empty",
-		with("total"):                         "lacks the columns sold",
+		with("total"):                         "lacks the columns sold: show either total and sold, or only free",
 		with("1 AS free, 1 activity_version"): "leave out activity_version",
 		with("total, sold, sold"):             "ambiguous",
 		with("total, 'x' || sold AS sold"):    "invalid input syntax",
@@ -242,6 +242,7 @@ func TestThePlanTriesTheStockSelect(t *testing.T) {
 	for query, inSetup := range map[string]string{
 		with("sold AS total, total AS sold"):                  "sold exceeds total",
 		with("total - sold AS free"):                          "stock.free::numeric",
+		with("total, sold, total - sold AS free"):             "free is ignored",
 		with("-1 AS free"):                                    "free is below 0",
 		with("total, sold, 1 AS free"):                        "stock.sold::numeric",
 		with("total, NULL AS sold"):                           "or the version is NULL",

@@ -741,9 +741,8 @@ offers_too_many:
   zh: 退回这些库存后，Redis 的可售数量会多于商城剩余库存
   steps:
     - en: >-
-        If the shop's total is wrong, correct it. Otherwise approve the `offers_too_many` task that the next
-        reconciliation opens: see `reconciler task list`.
-      zh: 如果商城库存总量有误，请修正；如果无误，请批准下一次对账创建的 `offers_too_many` 任务，见 `reconciler task list`。
+        If the shop's total is wrong, correct it. Otherwise make Redis follow it: `reconciler scope supply {version} --follow --reason "why"`.
+      zh: 如果商城库存总量有误，请修正；如果无误，请让 Redis 跟随：`reconciler scope supply {version} --follow --reason "理由"`。
 unknown_order_status:
   en: an order has a status that the view does not map
   zh: 有订单的状态在视图中没有对应关系

@@ -393,6 +393,8 @@ lower your stock by {n} now, if the withdrawn units are gone and you have not lo
 '{units}; your table has {n} free': '{units}；库存表剩余 {n} 件'
 cancelled orders are resold as far as your table has free units: 只要库存表仍有剩余，已取消订单的库存就会重新售卖
 seckill.stock_evidence works, and shows only the free units, so sold_mismatch is not checked: seckill.stock_evidence 工作正常；它只提供剩余数量，因此不检查 sold_mismatch
+seckill.stock_evidence shows free beside total and sold, so free is ignored: seckill.stock_evidence 同时提供了 free、total 和 sold，因此 free 会被忽略
+as an administrator, create the view again with only free, or with only total and sold (docs/operate/stock.md#which-select-fits-your-table): 请以管理员身份重建该视图，只提供 free，或只提供 total 和 sold（docs/operate/stock.md#which-select-fits-your-table）
 seckill.stock_evidence shows free with an activity_version of its own, but free must cover all versions of a SKU: seckill.stock_evidence 同时提供了 free 和自己的 activity_version，但 free 必须涵盖 SKU 的所有版本
 as an administrator, drop the view, create it without activity_version, and grant it again (docs/adopt/manual-setup.md#the-stock-view): 请以管理员身份删除该视图，去掉 activity_version 后重建，并重新授权（docs/adopt/manual-setup.md#the-stock-view）
 

@@ -787,7 +787,7 @@ sold_mismatch:
   means:
     en: >-
       Either the counter is wrong, or the reconciler's view of the orders is inaccurate. If the counter is too low, the
-      shop can oversell. If regular orders or shipping change the counter, leave it, and let the stock view show `free` instead.
+      shop can oversell. If regular orders or shipping change the counter, leave it, and let the stock view show only `free` instead.
     zh: 可能是计数有误，也可能是对账看到的订单不全。计数偏低会导致超卖。如果普通订单或发货也会改动该计数，请不要修改它，而是让库存视图改为提供 `free`。
   steps:
     - en: 'Show both numbers and the steps for this case: `reconciler task show {task}`.'
@@ -814,7 +814,7 @@ sold_mismatch/above:
     zh: 计数很可能是对的：订单可能已归档、被误删、被视图过滤，或来自其他渠道；在后续轮次中，报损也会有同样的表现。这时调低计数会导致一货两卖。
   steps:
     - en: >-
-        Do not change the counter. If regular orders share the row, let the stock view show `free` instead
+        Do not change the counter. If regular orders share the row, let the stock view show only `free` instead
         (`docs/operate/stock.md#which-select-fits-your-table`). Otherwise check for missing orders: `reconciler reconcile {version} --deep`.
       zh: 先不要动计数。如果普通订单共用这行库存，请让库存视图改为提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`）。否则查找缺失的订单：`reconciler reconcile {version} --deep`。
     - en: Restore those orders, or update `seckill.order_evidence` to include them.
@@ -836,7 +836,7 @@ sold_mismatch/below:
     zh: 可能是发货调低了计数，也可能有订单没有扣减库存。若是后者，商城自身的防超卖校验会多放行。
   steps:
     - en: >-
-        If shipping lowers the counter, it is correct: let the stock view show `free` instead (`docs/operate/stock.md#which-select-fits-your-table`).
+        If shipping lowers the counter, it is correct: let the stock view show only `free` instead (`docs/operate/stock.md#which-select-fits-your-table`).
         It is also correct if the shop deducts stock at payment: then add unpaid orders to `sold`
         in `seckill.stock_evidence`.
       zh: 如果发货会调低计数，计数没有错，请让库存视图改为提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`）。如果是支付后扣减，计数同样没有错，应在 `seckill.stock_evidence` 视图的 `sold` 中计入未支付订单。
@@ -882,7 +882,7 @@ offers_too_many:
     zh: 有人调低了商城的库存总量，或绕过 Redis 卖出了商品。抢到这些库存的用户会先看到排队中，随后被拒绝，并且不断重复。商城若没有自己的库存校验，就会超卖。
   steps:
     - en: >-
-        If shipping lowers `total` and `sold` in your stock view, let it show `free` instead, and do not approve.
+        If shipping lowers `total` and `sold` in your stock view, let it show only `free` instead, and do not approve.
         Otherwise, if the shop's stock is correct, withdraw the extra units from Redis: `reconciler task approve {task} --reason
         "why"`. This does not change the shop's stock.
       zh: 如果发货会同时调低库存视图的 `total` 和 `sold`，请让视图改为提供 `free`，不要批准。否则，如果商城的数字是对的，请从 Redis 撤回这些库存：`reconciler task approve {task} --reason "理由"`。商城库存不会改动。
@@ -1073,21 +1073,6 @@ malformed_reservation:
   wait:
     en: Safe unless the number of malformed records is growing.
     zh: 数量不再增长就可以等。
-
-oversold/paid_beyond_quota:
-  title:
-    en: Late payments exceed the sale's quota, and your table has the units
-    zh: 延迟支付的订单超出了投放量，库存表中仍有货
-  means:
-    en: Cancelled orders were paid after their units had been resold. Your stock table has enough free units to fulfill them.
-    zh: 已取消的订单在其库存重新售出之后才支付。库存表的剩余数量足以履约。
-  steps:
-    - en: >-
-        Add their units, which go to these orders and not on sale: `reconciler scope supply {version} --add {missing} --reason "late payments, quota {needed}"`.
-      zh: 追加相应库存，它们会分给这些订单，不会放出售卖：`reconciler scope supply {version} --add {missing} --reason "延迟支付，投放量 {needed}"`。
-  wait:
-    en: Safe until you close the sale. After that, no stock can be added.
-    zh: 关闭秒杀之前可以等，关闭后无法再追加库存。
 
 lost_reservation:
   title:
@@ -1569,8 +1554,8 @@ return_storm:
     en: >-
       More orders have been cancelled than `returns.max_return` allows. A view that reports paid orders as cancelled
       causes the same symptom, and returning those units would risk overselling. A stock view that shows `free` cannot tell
-      the two apart while it has more than the sale needs, so the default limit also halts a real wave of over half the orders.
-    zh: 取消的订单数超过了 `returns.max_return`。如果视图把已支付的订单显示为已取消，也会出现这种现象，此时这些库存会被再次售卖。只提供 `free` 的库存视图在库存多于秒杀所需时无法区分这两种情况，因此超过半数的订单确实被取消时，默认上限同样会熔断。
+      the two apart while it has a surplus and regular orders take from it, so the default limit then also halts a real wave.
+    zh: 取消的订单数超过了 `returns.max_return`。如果视图把已支付的订单显示为已取消，也会出现这种现象，此时这些库存会被再次售卖。只提供 `free` 的库存视图在库存多于秒杀所需、且普通订单也在扣减时无法区分这两种情况，此时即使订单确实被取消，默认上限同样会熔断。
   steps:
     - en: 'Verify in the shop that these orders are really cancelled. Their reservation ids are the sample in `reconciler task show {task}`.'
       zh: 到商城核实这些订单确已取消。`reconciler task show {task}` 的样本即为其 `reservation_id`。
@@ -1634,7 +1619,7 @@ returns_waiting/shop_has_fewer:
         then withholds the missing units, and returns resume unless the shortage has grown.
       zh: 如果库存表的剩余数量正确，请将缺口入账：`reconciler task approve {task} --reason "理由"`。Redis 会扣留缺少的件数；只要缺口没有扩大，库存退回随即恢复。
     - en: >-
-        If regular orders keep changing the shortage, use a stock view that shows `free`, set `stock.follow: down`, and restart the daemon.
+        If regular orders keep changing the shortage, use a stock view that shows only `free`, set `stock.follow: down`, and restart the daemon.
         It then follows the shortage and resells without approvals.
       zh: '如果普通订单使缺口不断变化，请使用提供 `free` 的库存视图，设置 `stock.follow: down` 并重启守护进程。此后它会自动跟随缺口并退回库存，无需批准。'
   wait:

@@ -885,9 +885,14 @@ approval.row_replaced:
 approval.no_own_counter:
   en: >-
     the restock cannot be checked, because the stock view has no counter of this sale alone. Accept the loss:
-    `reconciler task approve {task} --action accept --reason "why"`. Only if your table has free units besides the restocked ones and those on sale, replace the lost ones:
-    `reconciler scope supply {flags} --add UNITS --reason "why"`
-  zh: 库存视图中没有只统计本场秒杀的计数，无法核对库存是否已回补。请接受损失：`reconciler task approve {task} --action accept --reason "理由"`。只有库存表在已回补和在售的库存之外还有剩余时，才可以补上损失的件数：`reconciler scope supply {flags} --add UNITS --reason "理由"`
+    `reconciler task approve {task} --action accept --reason "why"`.
+  zh: 库存视图中没有只统计本场秒杀的计数，无法核对库存是否已回补。请接受损失：`reconciler task approve {task} --action accept --reason "理由"`。
+approval.no_own_counter_add:
+  en: 'Then replace the lost units from your spare ones: `reconciler scope supply {flags} --add UNITS --reason "why"`'
+  zh: 然后用多余的库存补上损失的件数：`reconciler scope supply {flags} --add UNITS --reason "理由"`
+approval.no_own_counter_follow:
+  en: 'If the orders were restocked, then put their units back on sale: `reconciler scope supply {flags} --follow --reason "why"`'
+  zh: 如果这些订单的库存已回补，再把它们重新放出售卖：`reconciler scope supply {flags} --follow --reason "理由"`
 approval.not_restocked:
   en: the unit may not be restocked, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders
   zh: 库存可能尚未回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单
@@ -1323,6 +1328,12 @@ ready.short:
 ready.short_step:
   en: Raise your stock, or the last buyers will be rejected. To sell fewer instead, run `reconciler scope supply {flags} --follow --reason "why"`.
   zh: 请调高库存，否则最后的用户会被拒绝。如果要少卖，请运行 `reconciler scope supply {flags} --follow --reason "理由"`。
+ready.withheld:
+  en: Your stock table has {free} free, so the daemon keeps {withheld} of the sale's {units} units off sale
+  zh: 库存表中只有 {free} 件可用，因此本场秒杀的 {units} 件中有 {withheld} 件被守护进程暂扣
+ready.withheld_step:
+  en: Raise your stock. If the units are not back a minute later, or to sell fewer instead, run `reconciler scope supply {flags} --follow --reason "why"`.
+  zh: 请调高库存。如果一分钟后仍未恢复，或者要少卖，请运行 `reconciler scope supply {flags} --follow --reason "理由"`。
 ready.short_planned_step:
   en: Raise your stock or sell fewer, or the last buyers will be rejected.
   zh: 请调高库存或减少售卖数量，否则最后的用户会被拒绝。
@@ -1417,9 +1428,6 @@ status.no_registry:
     Redis is reachable, but only PostgreSQL lists the sales. To see a bucket, add `--scope
     a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`.
   zh: Redis 正常，但秒杀列表保存在 PostgreSQL 中。要查看某个桶，请加上 `--scope a:ACTIVITY:s:SKU:v:VERSION:b:BUCKET`。
-returns.beyond_quota:
-  en: '{orders} active orders for a quota of {quota}'
-  zh: 有效订单 {orders} 笔，投放库存 {quota} 件
 returns.free:
   en: your table has {free} free, and Redis offers {offered}
   zh: 库存表剩余 {free} 件，Redis 可售 {offered} 件
@@ -1464,6 +1472,32 @@ rounds.cancelled_step:
 rounds.cancelled_withdrawn:
   en: If the units that you withdrew are gone and your table still counts them, first lower your stock and check the status again.
   zh: 如果已撤回的库存已不存在，而库存表仍计入了它们，请先调低库存，再重新查看状态。
+covered.title:
+  en: Late payments have their goods from elsewhere
+  zh: 延迟支付的订单已由其他库存履约
+covered.means:
+  en: Cancelled orders were paid after their units had moved on. Redis has no unit for them, but your stock table or a later version has.
+  zh: 已取消的订单在其库存转走之后才支付。Redis 中没有它们的库存，但库存表或后续版本中有。
+covered.step:
+  en: Do nothing, provided that each payment has deducted its unit. If in doubt, count the goods.
+  zh: 只要每笔支付都扣减了库存，就无需处理。如有疑问，请清点实物。
+covered.wait:
+  en: Yes. This is only a notice.
+  zh: 可以。这只是一条提示。
+quota.left_behind:
+  en: '{n} units that were withheld before a roll are free again, and not on sale'
+  one: 1 unit that was withheld before a roll is free again, and not on sale
+  zh: 切换版本前暂扣的 {n} 件库存现已可用，但未在售
+quota.left_behind_step:
+  en: To sell them, run `reconciler scope supply {flags} --add {units} --reason "left-behind-{serial}"`.
+  zh: 如需售卖，请运行 `reconciler scope supply {flags} --add {units} --reason "left-behind-{serial}"`。
+quota.paid_beyond:
+  en: '{n} late payments are beyond the quota'
+  one: 1 late payment is beyond the quota
+  zh: 有 {n} 笔延迟支付的订单超出了投放量
+quota.paid_beyond_step:
+  en: Your stock table has the goods, provided that each payment has deducted its unit. You need not do anything.
+  zh: 只要每笔支付都扣减了库存，库存表中就有货，无需处理。
 rounds.paid_late:
   en: Earlier rounds have {n} more active orders than units
   one: An earlier round has 1 more active order than units
@@ -2029,6 +2063,12 @@ account.lead_incomplete:
 account.lead_not_compared:
   en: Not every version has had a deep reconciliation. The last table says which.
   zh: 部分版本没有深度对账结论，详见最后一张表。
+account.lead_beyond_quota:
+  en: That includes {n} paid late beyond the quota, from the shop's other stock.
+  zh: 其中 {n} 件是超出投放量的延迟支付，由商城的其他库存履约。
+account.paid_beyond_quota:
+  en: Paid beyond the quota
+  zh: 超出投放量的延迟支付
 account.lead_without_order:
   en: The shop counts {n} more as sold without an order of this sale.
   zh: 另有 {n} 件被商城计为已售，但没有本场的订单。
@@ -3401,6 +3441,9 @@ adopt.mark_stock_overdrawn:
 adopt.mark_stock_negative:
   en: In {count} of the sampled rows of stock.sql, free is below 0, which the daemon counts as 0. Is the column right?
   zh: stock.sql 的抽样结果中有 {count} 行的 free 小于 0，守护进程会按 0 处理。列选对了吗？
+adopt.stock_ignores_free:
+  en: stock.sql shows free beside total and sold, so free is ignored. If regular orders or shipping change this row, select only free, and plan again.
+  zh: stock.sql 同时提供了 free、total 和 sold，因此 free 会被忽略。如果普通订单或发货也会改动这一行，请只查询 free，并重新生成方案。
 adopt.mark_stock_repeated:
   en: stock.sql has several rows for one SKU, which the daemon will add up. That is right for warehouses, but not for rows that a join repeats. For a row per version, select activity_version too, and plan again.
   zh: stock.sql 中同一商品有多行，守护进程会把它们相加。分仓库存可以这样，连接产生的重复行则不行。如果每个版本一行，请同时查询 activity_version，并重新生成方案。

@@ -39,7 +39,8 @@ var groups = []group{
 		u := f.Units
 		return []figure{
 			{label: "account.offered", value: u.Offered},
-			{label: "account.added", value: u.Added},
+			{label: "account.added", value: u.Added - u.PaidBeyondQuota},
+			{label: paidBeyondQuota, value: u.PaidBeyondQuota},
 			{label: "account.withdrawn", value: u.Withdrawn - u.SoldWithoutOrder},
 			{label: "account.total_units", value: u.Total(), style: sumRow},
 			{label: "account.sold", value: u.Sold},
@@ -87,11 +88,17 @@ var groups = []group{
 	}},
 }
 
-const soldWithoutOrder = "account.sold_without_order"
+// People see these figures only if they are not zero.
+const (
+	soldWithoutOrder = "account.sold_without_order"
+	paidBeyondQuota  = "account.paid_beyond_quota"
+)
 
 // shown reports whether a total gets a row or a column for people.
 func (f figure) shown() bool {
-	return (!f.extra || f.value != salereport.Unknown) && (f.label != soldWithoutOrder || f.value != 0)
+	rare := f.label == soldWithoutOrder || f.label == paidBeyondQuota
+
+	return (!f.extra || f.value != salereport.Unknown) && (!rare || f.value != 0)
 }
 
 func oddIf(n salereport.Count) string {

@@ -46,6 +46,9 @@ func Of(a *salereport.Report, lang texts.Language, zone *time.Location) *Stateme
 func (s *Statement) addLead(a *salereport.Report) {
 	u, b := a.Total.Units, a.Total.Buyers
 	sold := texts.Say("account.lead_sold", "sold", s.number(u.Sold), "units", s.number(u.Total()))
+	if u.PaidBeyondQuota > 0 {
+		sold = texts.Sentences(sold, texts.Say("account.lead_beyond_quota", "n", s.number(u.PaidBeyondQuota)))
+	}
 	if u.SoldWithoutOrder > 0 {
 		sold = texts.Sentences(sold, texts.Say("account.lead_without_order", "n", s.number(u.SoldWithoutOrder)))
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// coveredByRow separates the late payments of replaced rounds, whose units the shop's row has provided, from other waits.
+// coveredByRow separates the late payments whose units the shop's row has provided from other waits. They belong to a replaced
+// round, or are beyond the quota.
 func (k *Keeper) coveredByRow(ctx context.Context, waits []pgstore.UnitWait) (covered, others []pgstore.UnitWait, _ error) {
 	versions := make([]reservation.VersionID, len(waits))
 	for i, w := range waits {
@@ -22,9 +23,18 @@ func (k *Keeper) coveredByRow(ctx context.Context, waits []pgstore.UnitWait) (co
 		return nil, waits, err
 	}
 
-	candidates := slices.DeleteFunc(slices.Clone(waits), func(w pgstore.UnitWait) bool {
-		return rounds[w.Scope.VersionID()].Covering(w.Scope.Version) == nil
-	})
+	chains, err := k.Counter().Chains(ctx, slices.DeleteFunc(versions, func(v reservation.VersionID) bool { return rounds[v] != nil }))
+	if err != nil {
+		return nil, waits, err
+	}
+
+	var candidates []pgstore.UnitWait
+	for _, w := range waits {
+		v := w.Scope.VersionID()
+		if rounds[v].Covering(v.Version) != nil || chains[v].CoversExcess() {
+			candidates = append(candidates, w)
+		}
+	}
 	if len(candidates) == 0 {
 		return nil, waits, nil
 	}
@@ -32,6 +42,7 @@ func (k *Keeper) coveredByRow(ctx context.Context, waits []pgstore.UnitWait) (co
 	paidLate, err := k.paidLateAmong(ctx, candidates)
 	for _, w := range waits {
 		if paidLate[w.Ref] {
+			w.BeyondQuota = chains[w.Scope.VersionID()] != nil
 			covered = append(covered, w)
 		} else {
 			others = append(others, w)

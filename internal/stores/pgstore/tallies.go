@@ -1,0 +1,58 @@
+package pgstore
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// TallyNote is a new reading of a version's tally.
+type TallyNote struct {
+	ledger.Tally
+	// Settled means that no cancellation from before the reading still holds a unit. Only such a reading may lower the stored
+	// tally, or be the first. Any other only raises it.
+	Settled bool
+}
+
+// NoteTallies stores the readings.
+func (s *Store) NoteTallies(ctx context.Context, notes map[reservation.VersionID]TallyNote) error {
+	const replace = `INSERT INTO seckill.stock_tally (activity_id, sku_id, activity_version, units, free_only) VALUES ($1, $2, $3, $4, $5)
+		ON CONFLICT (activity_id, sku_id, activity_version) DO UPDATE SET units = $4, free_only = $5`
+	const raise = `UPDATE seckill.stock_tally SET units = $4 WHERE ` + ofVersion + ` AND units < $4 AND free_only = $5`
+
+	var batch pgx.Batch
+	for v, note := range notes {
+		sql := raise
+		if note.Settled {
+			sql = replace
+		}
+		batch.Queue(sql, versionArgs(v, note.Units, note.FreeOnly)...)
+	}
+
+	err := s.write(ctx, "record the tallies of the stock rows", func(tx pgx.Tx) error { return tx.SendBatch(ctx, &batch).Close() })
+
+	return unlessDenied(err)
+}
+
+// Tally returns a version's stored tally, or nil.
+func (s *Store) Tally(ctx context.Context, v reservation.VersionID) (*ledger.Tally, error) {
+	found, err := collect(ctx, s, "read the tally of "+v.String(), pgx.RowToAddrOfStructByPos[ledger.Tally],
+		`SELECT units, free_only FROM seckill.stock_tally WHERE `+ofVersion, versionArgs(v)...)
+	if len(found) == 0 {
+		return nil, unlessDenied(err)
+	}
+
+	return found[0], err
+}
+
+// unlessDenied lets a login go on reselling that was granted single privileges before this table existed. It then has no tallies.
+func unlessDenied(err error) error {
+	if sqlState(err) == "42501" { // insufficient_privilege
+		return nil
+	}
+
+	return err
+}
