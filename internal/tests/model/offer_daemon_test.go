@@ -20,6 +20,7 @@ type reading struct {
 	unknown                bool // some order's status is
 	units                  int
 	withheld, followed     int // taken out, net
+	writtenOff             int // the part of the followed units that the daemon may put back
 	corrected, corrections int
 	olderWithheld          int
 	idle                   int // unsold in a closed bucket, or reserved for nobody
@@ -53,6 +54,7 @@ func (d offerDaemon) read() reading {
 		total: d.total, sold: d.sold, active: len(d.where(d.active)), unknown: len(d.where(d.unknown)) > 0,
 		units: d.units(), withheld: -d.rows("withheld"), followed: -d.rows("followed"), corrected: d.corrected, corrections: d.corrections, olderWithheld: d.olderWithheld,
 	}
+	r.writtenOff = min(d.writtenOff, r.followed)
 	if d.older || d.fault == unknownIsCancelled {
 		r.active, r.unknown = len(d.where(d.active, not(d.unknown))), false
 	}
@@ -69,6 +71,8 @@ func (d offerDaemon) read() reading {
 
 type correction struct {
 	difference, withheld, followed int // the last two are units that Redis gains
+	writtenOff                     int // the part of followed that needs no operator
+	tooMany                        int // units that returns must write off first
 	tasks                          []string
 	mayReturn                      bool
 }
@@ -94,10 +98,12 @@ func (d offerDaemon) decide(r reading) correction {
 		if returning || d.follow || d.approved {
 			b.withheld = max(-lacks, min(r.withheld-explained, 0))
 		}
+		b.tooMany = lacks + b.withheld
+		b.mayReturn = returning && r.corrected == r.difference() && b.withheld == 0
 		if d.follow || d.approved {
-			b.followed = -lacks - b.withheld
+			b.followed = -b.tooMany
 		}
-		if b.withheld+b.followed > -lacks {
+		if b.tooMany+b.followed > r.holding*int(oneIf(returning)) {
 			ask("offers_too_many")
 		}
 		return b
@@ -111,12 +117,14 @@ func (d offerDaemon) decide(r reading) correction {
 	b.mayReturn = returning && (r.corrected == r.difference() || d.fault == raisesWhileCorrecting)
 	if (b.mayReturn || !d.returns && d.approved) && r.short == [2]bool{} {
 		b.withheld = withheld
+		b.writtenOff = min(followed, r.writtenOff)
+		b.followed = b.writtenOff
 	}
 	switch {
 	case d.approved:
 		b.followed = followed
 	case d.fault == noTaskForTooFew:
-	case followed > 0, withheld > 0 && !d.returns: // without returns, no job puts withheld units back
+	case followed > b.followed, withheld > 0 && !d.returns: // without returns, no job puts withheld units back
 		ask("offers_too_few")
 	}
 	return b
@@ -135,6 +143,7 @@ func (d offerDaemon) correct(r reading, b correction) (done bool) {
 			d.journal = append(d.journal, row{change.kind, d.pick(d.selling()...), max(-1, min(change.units, 1))})
 		}
 	}
+	d.writtenOff = r.writtenOff - b.writtenOff
 	d.corrected, d.corrections, d.olderWithheld = b.difference, d.corrections+1, max(-d.rows("withheld"), 0)
 	return true
 }
@@ -189,11 +198,30 @@ func (d offerDaemon) putBack() {
 	if !d.returns || d.older && r.difference() != r.corrected || !d.older && !d.decide(r).mayReturn {
 		return
 	}
+	if !d.older && !d.writeOff(r, len(due)) {
+		return
+	}
 	for _, x := range due {
 		if b := d.purchases[x].bucket; d.older || !r.short[b] {
 			d.handOver(b, func() bool { return d.redis[b].records[x] == seen[x] }, func() { d.drop(x) })
 		}
 	}
+}
+
+// writeOff books a withdrawal for those of so many returns whose units the total has lost. It reports whether they may go on.
+func (d offerDaemon) writeOff(r reading, returns int) bool {
+	tooMany := d.decide(r).tooMany
+	if tooMany == 0 || returns == 0 || d.fault == noWriteOff {
+		return true
+	}
+
+	units := min(tooMany, returns, r.holding)
+	if units < tooMany && units < returns {
+		return false
+	}
+	d.pause()
+
+	return d.correct(r, correction{difference: r.corrected, followed: -units, writtenOff: -units})
 }
 
 func (d offerDaemon) release() {

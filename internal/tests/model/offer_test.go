@@ -32,6 +32,7 @@ func TestWhatRedisOffers(t *testing.T) {
 		"late":                  {events: "buy buy consume consume confirm confirm refund refund refund restock restock", neverFollowed: true, neverShort: true},
 		"moving shortage":       {events: gentle + "refund refund", booksPart: true, neverFollowed: true, neverShort: true},
 		"regular orders":        {events: rough + "staff staff", booksPart: true},
+		"write-offs":            {events: healthy + "break break", neverShort: true, noTask: true},
 		"rough":                 {events: rough},
 		"failover":              {events: rough + "rollBack evict", mayExceedGrant: true},
 		"beside a daemon 0.3.0": {events: gentle, olderDaemon: true, neverShort: true},
@@ -62,6 +63,7 @@ func TestWhatRedisOffers(t *testing.T) {
 		restoreAlwaysTakes:    {"evicting", "tasks"},
 		returnsWhenShort:      {"a job of its own", "does not have back"},
 		noTrigger:             {"beside a daemon 0.3.0", "granted"},
+		noWriteOff:            {"write-offs", "does not have back"},
 		noTaskForTooFew:       {"rough", "no task is open"},
 	} {
 		run(string(fault), shops[in.shop], fault, 20_000, in.breaks)
@@ -85,6 +87,7 @@ type offerFault string
 const (
 	noCapByTheJournal     offerFault = "more is put back than was withheld"
 	raisesWhileCorrecting offerFault = "units come back with the booking"
+	noWriteOff            offerFault = "returns ignore a lower total"
 	noRevisionCheck       offerFault = "a stale booking counts"
 	debtOnlyInItsBucket   offerFault = "a withdrawal waits for its own bucket"
 	closedBucketOffers    offerFault = "a closed bucket counts as offered"
@@ -144,6 +147,7 @@ type offerWorld struct {
 	journal                   []row
 	corrected, corrections    int
 	olderWithheld             int // the column that 0.3.0 reads
+	writtenOff                int
 	tasks                     []string
 	clock                     int
 
@@ -255,6 +259,12 @@ func (w *offerWorld) event(name string) {
 		one(func(x int, _ *offerPurchase) { w.write(x, false, 0) }, w.in(b), w.ordered, w.undecided)
 	case name == "cancel":
 		one(func(_ int, p *offerPurchase) { p.order, w.sold = cancelled, w.sold-1 }, w.active, not(w.unknown))
+	case name == "break": // the unit of a cancelled order is restocked, and written off
+		one(func(_ int, p *offerPurchase) {
+			p.order = cancelled
+			w.sold--
+			w.total--
+		}, w.active, not(w.unknown))
 	case name == "refund":
 		one(func(_ int, p *offerPurchase) { p.order, w.unrestocked = cancelled, w.unrestocked+1 }, w.active, not(w.unknown))
 	case name == "restock" && w.unrestocked > 0:
