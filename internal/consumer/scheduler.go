@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -255,7 +256,7 @@ func (s *scheduler) checkProgress() error {
 		return nil
 	}
 
-	return errors.New("all of consumer.connections are waiting for PostgreSQL. " + lockAdvice)
+	return fmt.Errorf("all of consumer.connections are waiting for PostgreSQL. %s", lockAdvice)
 }
 
 // drain waits for the running calls. The scheduler's context must have ended.

@@ -347,8 +347,8 @@
 
 - name: let the order of a fenced reservation in
   file: migrations/sql/*.sql
-  find: "RAISE EXCEPTION 'reservation % is %: no order can be created for it', claim."
-  replace: "RAISE DEBUG 'reservation % is %', claim."
+  find: "in_force := claim_once(claim);\n    IF in_force.outcome <> 'ORDER' THEN\n        RAISE EXCEPTION"
+  replace: "in_force := claim_once(claim);\n    IF in_force.outcome <> 'ORDER' THEN\n        RAISE DEBUG"
   package: migrations
   test: TestOrderTriggerByStatement
 
