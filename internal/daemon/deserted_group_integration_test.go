@@ -21,6 +21,7 @@ func TestOnlyAGroupThatHadMembersNotifiesBeforeASale(t *testing.T) {
 
 	for _, hadMembers := range []bool{true, false} {
 		s := newSale(t, stacktest.Shared(t))
+		s.exec(`ALTER TABLE shop.stock RENAME TO inventory`) // or the creation would add a row
 		d := s.open()
 
 		spec := sales.Spec{

@@ -69,7 +69,7 @@ func (e *Evidence) readGroup(ctx context.Context, foreign func(remoting.Record) 
 	if r.Unread = r.read(ctx, e.servers); r.Unread == "" && !r.known {
 		r.Unread, r.Absent = UnknownGroup, true
 	}
-	if r.Online == 0 && (r.Opaque && !r.Proxied || r.unlisted) { // the clients of a proxy are known only to it
+	if r.Online == 0 && ((r.Opaque && !r.Proxied) || r.unlisted) { // the clients of a proxy are known only to it
 		r.Online = -1
 	}
 	return r
@@ -155,7 +155,9 @@ func (r *groupReading) readBroker(ctx context.Context, peer *remoting.Peer, brok
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.Proxied = r.Proxied || proxied
-	r.Online, r.unlisted, r.Opaque = max(r.Online, len(online.Connections)), r.unlisted || onlineErr != nil, r.Opaque || r.Proxied || pop != ""
+	r.Online = max(r.Online, len(online.Connections))
+	r.unlisted = r.unlisted || onlineErr != nil
+	r.Opaque = r.Opaque || r.Proxied || pop != ""
 	if r.known = r.known || r.Passed > 0 || r.Online > 0 || proxied; !r.known { // 4.9 has the offset 0 for any group
 		groups, err := peer.Groups(ctx)
 		r.known = err != nil || groups[r.Name]

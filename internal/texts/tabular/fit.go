@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -173,7 +174,7 @@ func rowNumbers(beside column) column {
 	}
 
 	for i := range beside.cells {
-		numbers.cells = append(numbers.cells, fmt.Sprint(i+1))
+		numbers.cells = append(numbers.cells, strconv.Itoa(i+1))
 	}
 
 	numbers.natural = len(numbers.cells[len(numbers.cells)-1])

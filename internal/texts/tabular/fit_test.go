@@ -91,7 +91,8 @@ func TestATableThatFitsLooksAsInAPipe(t *testing.T) {
 	rows := []table.Row{{"88001", 5, "在售", "-"}, {"  part", int64(1200), "on sale", 3}, {"88002"}}
 
 	for _, header := range []table.Row{nil, {"SKU", "N", "STATE", "LEFT"}} {
-		if fitted, piped := Fit(header, rows, 80), Render(header, rows); fitted != piped {
+		piped := Render(header, rows)
+		if fitted := Fit(header, rows, 80); fitted != piped {
 			t.Errorf("in a terminal:\n%s\nin a pipe:\n%s", fitted, piped)
 		}
 	}
