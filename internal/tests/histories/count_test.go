@@ -361,7 +361,8 @@ func (c *census) countVersion(version int64, sums books) {
 	soldAgain := sums.available == 0 && int64(len(sums.deficits))+undone <= sums.idle
 	for _, r := range sums.deficits {
 		c.excuse(r.scope, true)
-		c.expectf(soldAgain && c.asks(r.scope, "deficit", "order_after_release"),
+		covered := r.uncancelledAt > 0 && c.hasGoodsBeyondGrant()
+		c.expectf(soldAgain && (covered || c.asks(r.scope, "deficit", "order_after_release")),
 			"L2: an order holds no unit: %s in %s; its version has %d available and %d idle", r.name, slotOf(r.scope), sums.available, sums.idle)
 	}
 }

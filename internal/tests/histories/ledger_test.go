@@ -45,6 +45,21 @@ func (w *world) shelves() []shelf {
 	return all
 }
 
+// hasGoodsBeyondGrant reports whether the shop has more orders than operators have granted, and its view shows that each has
+// deducted a unit that exists. A late payment then harms nobody, although Redis has no unit for it.
+func (w *world) hasGoodsBeyondGrant() bool {
+	var orders, free int64
+	for _, s := range w.shelves() {
+		if s.Sold < s.Orders {
+			return false
+		}
+		orders += s.Orders
+		free += s.Total - s.Sold
+	}
+
+	return !w.has("view", "none") && free >= 0 && orders > w.ledger.granted-w.ledger.maybeWithdrawn
+}
+
 // offersTooMany reports whether the newest version has more units available than the shop has free.
 func (w *world) offersTooMany() bool {
 	shelves := w.shelves()

@@ -32,6 +32,10 @@ func (w *world) compareSaleReport(ctx context.Context, reader *salereport.Reader
 			return nil
 		}
 		u, b := made.Total.Units, made.Total.Buyers
+		if u.PaidBeyondQuota > 0 && w.hasGoodsBeyondGrant() { // the count has them as unexplained
+			u.Added -= u.PaidBeyondQuota
+			u.Unexplained -= u.PaidBeyondQuota
+		}
 		if got := (unitCount{u.Offered + u.Added - u.Withdrawn, u.Sold, u.HeldByCancelled, u.HeldForWaiting, u.Left, u.Unexplained}); got != units {
 			broken = append(broken, fmt.Sprintf("account: the units differ from the count: %+v, want %+v", got, units))
 		}

@@ -188,6 +188,9 @@ func (d *simulation) count() tally {
 			}
 		}
 	}
+	if len(t.lacking) > 0 && t.offered == 0 && d.hasGoodsBeyondGrant() {
+		t.lacking = slices.DeleteFunc(t.lacking, func(r *purchase) bool { return r.uncancelledAt > 0 })
+	}
 	d.freed = d.freed.with(freed)
 	for _, since := range d.freed {
 		if time.Since(since) < backOnSale {

@@ -374,7 +374,10 @@ func (d *simulation) judgeSaleReport() {
 	var made struct {
 		Verdict string
 		Total   struct {
-			Units  struct{ Offered, Added, Withdrawn, Sold, Left, Unexplained int64 }
+			Units struct {
+				Offered, Added, Withdrawn, Sold, Left, Unexplained int64
+				PaidBeyondQuota                                    int64 `json:"paid_beyond_quota"`
+			}
 			Buyers struct{ Ordered, Cancelled int64 }
 		}
 	}
@@ -396,10 +399,11 @@ func (d *simulation) judgeSaleReport() {
 	if d.ledger.first > 1 || after.endsAt.IsZero() { // the ledger has forgotten older versions, or Redis all
 		return
 	}
-	d.expectf(units.Offered == d.sale.number("units") && units.Offered+units.Added-units.Withdrawn <= d.ledger.granted+d.unasked,
+	d.expectf(units.Offered == d.sale.number("units") && units.Offered+units.Added-units.PaidBeyondQuota-units.Withdrawn <= d.ledger.granted+d.unasked,
 		"account: it differs from what people have granted: %+v, and they granted %d", units, d.ledger.granted)
 	if !d.explained(shown) && !recent(d.taskAt) {
-		d.expectf(units.Unexplained == -after.unserved && made.Verdict != "drift", "account: a healthy shop's does not add up: %+v", made)
+		unserved := max(after.unserved-units.PaidBeyondQuota, 0)
+		d.expectf(units.Unexplained == -unserved && made.Verdict != "drift", "account: a healthy shop's does not add up: %+v", made)
 		d.expectf(min(before.available, after.available) <= units.Left && units.Left <= max(before.available, after.available)+max(before.due-before.offered, 0),
 			"account: it differs from what is left: %+v; %s", units, after)
 	}
