@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
@@ -60,7 +61,12 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		return cmp.Or(a.missingVersion(cmd, chosen), checkUsage(cmd))
+		err := checkUsage(cmd)
+		if err != nil && strings.HasPrefix(err.Error(), "--version is missing") {
+			return cmp.Or(a.missingVersion(cmd, chosen), err)
+		}
+
+		return err
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := checkAdjustmentFlags(cmd, follow, add+withdraw); err != nil {
@@ -88,9 +94,11 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 // missingVersion is the error for a command that names a SKU and no version. It is nil if the current version is unknown,
 // which leaves the usual error about a missing flag.
 func (a *app) missingVersion(cmd *cobra.Command, chosen *selector) error {
-	if chosen.activity == "" || !chosen.oneSKU() || chosen.exact() {
-		return nil
-	}
+	const patience = 5 * time.Second // a usage error must not wait for a store that is down
+
+	bounded, cancel := context.WithTimeout(cmd.Context(), patience)
+	defer cancel()
+	cmd.SetContext(bounded)
 
 	var missing error
 	_ = a.withScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error {

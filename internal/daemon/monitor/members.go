@@ -31,6 +31,8 @@ func membershipAfter(last, g worker.Group) worker.Membership {
 	switch {
 	case g.Online > 0:
 		return worker.Membership{HadMembers: true}
+	case g.Online < 0 && g.PerSecond > 0: // its members are not listed, so an empty list will prove nothing
+		return worker.Membership{}
 	case m.Deserted, !m.HadMembers:
 		return m
 	case !g.MembersKnown(), g.Proxied:

@@ -18,7 +18,8 @@ type history struct {
 	current map[subject]*episode
 	unsaved []*episode // the oldest first
 
-	symptomSeenAt time.Time // the last poll that found an incident with a symptom
+	// The last polls that found an incident with waiting buyers, and one with another symptom, which is about stock.
+	buyersSeenAt, stockSeenAt time.Time
 }
 
 type subject struct{ problem, activityID string }
@@ -132,13 +133,19 @@ func (h *history) observe(began time.Time, r reading, notified state) {
 		}
 	}
 
-	if slices.ContainsFunc(r.troubles, hasSymptom) {
-		h.symptomSeenAt = began
-	}
+	h.noteSymptoms(began, r)
 }
 
-func hasSymptom(t inspect.Trouble) bool {
-	return slices.ContainsFunc(t.Incidents, func(i inspect.Incident) bool { return i.Lasted > 0 })
+func (h *history) noteSymptoms(polledAt time.Time, r reading) {
+	for _, t := range r.troubles {
+		for _, i := range t.Incidents {
+			if i.Buyers > 0 {
+				h.buyersSeenAt = polledAt
+			} else if i.Lasted > 0 {
+				h.stockSeenAt = polledAt
+			}
+		}
+	}
 }
 
 // backdate moves an episode's start to that of its first symptom. A cause does not reach back into the time in which
@@ -149,8 +156,14 @@ func (h *history) backdate(e *episode, polledAt time.Time, p presence) {
 	}
 
 	start := polledAt.Add(-p.Lasted)
-	if !p.isSymptom && start.Before(h.symptomSeenAt) {
-		start = h.symptomSeenAt
+	seenAt := h.stockSeenAt
+	if p.Buyers > 0 && !p.isSymptom {
+		start = polledAt.Add(-p.LongestWait)
+		seenAt = h.buyersSeenAt
+	}
+
+	if !p.isSymptom && start.Before(seenAt) {
+		start = seenAt
 	}
 
 	if start.Before(e.StartedAt) {

@@ -116,6 +116,10 @@ func TestAnIncidentStartsWithItsSymptomAndEndsWithItsWorstFigures(t *testing.T) 
 			map[int]inspect.Incident{30: {Problem: "outage", Title: texts.Verbatim("down"), Count: 1}, 60: waiting("outage", "down", 5, 60)},
 			"0: 5 buyers have waited up to 60 s for their order: down",
 		},
+		"an unrelated symptom is open": {
+			map[int]inspect.Incident{55: unsold(2, 55), 60: waiting("outage", "down", 5, 60)},
+			"0: 2 units for 55, 0: 5 buyers have waited up to 60 s for their order: down",
+		},
 		"a cause takes a symptom over": {
 			map[int]inspect.Incident{100: waiting("queued", "offline", 5, 100), 105: waiting("outage", "down", 5, 105)},
 			"0: 5 buyers have waited up to 100 s for their order: offline, 100: 5 buyers have waited up to 105 s for their order: down",

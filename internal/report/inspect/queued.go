@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -17,14 +18,13 @@ const freshReading = 15 * time.Second
 // consumerGroup prefers the daemon's reading, which also knows how fast a group is and for how long it has been stuck.
 func (i *Inspector) consumerGroup(ctx context.Context, activityID string) worker.Group {
 	seen, _, _ := i.Stores.Postgres.ObservedWaits(ctx) // without it, RocketMQ is asked
-	if seen != nil {
-		measured := groupFinder(seen.Groups, i.Config.RocketMQ)(activityID)
-		if time.Since(measured.ReadAt) <= freshReading {
-			return measured
-		}
+
+	measured := groupFinder(cmp.Or(seen, &worker.Waits{}).Groups, i.Config.RocketMQ)(activityID)
+	if time.Since(measured.ReadAt) <= freshReading {
+		return measured
 	}
 
-	return i.Stores.Evidence.Backlog(ctx, activityID)
+	return updated(measured, i.Stores.Evidence.Backlog(ctx, activityID))
 }
 
 // addWaitReason tells why a buyer is still queued, in the words of the status summary.
@@ -45,16 +45,20 @@ func (e *Explanation) addWaitReason(group func() worker.Group) {
 	}
 }
 
-// waitReason is zero unless the daemon can only wait, and the message has not reached its end. Otherwise the decision
-// names the cause.
+// waitReason is zero where the decision's own words name the cause: the daemon acts, or the message was consumed.
 func (e *Explanation) waitReason(group func() worker.Group) texts.Text {
-	cause, unfinished := waitCauses[e.Messages.State]
-	if !unfinished || e.Action.Verb != reservation.VerbWait {
+	cause, known := waitCauses[e.Messages.State]
+	if !known || e.Action.Verb != reservation.VerbWait {
+		return texts.Text{}
+	}
+
+	sentAgo := time.Duration(e.Input.NowMS-e.Input.Member.Reservation.LastAttemptMS()) * time.Millisecond
+	if cause == worker.WaitLost && sentAgo < e.Input.Policy.Settle { // it may still be on its way
 		return texts.Text{}
 	}
 
 	wait := worker.Wait{Cause: cause, Why: e.Messages.Cause, Group: -1}
-	if cause == worker.WaitDead || e.Messages.Unread() { // no consumer would help, or RocketMQ does not answer
+	if cause == worker.WaitDead || cause == worker.WaitLost || e.Messages.Unread() { // no consumer would help, or RocketMQ does not answer
 		return explainWait(wait, nil).reason
 	}
 
@@ -70,5 +74,5 @@ func (e *Explanation) waitReason(group func() worker.Group) texts.Text {
 
 var waitCauses = map[reservation.MessageState]string{
 	reservation.MessagePending: worker.WaitQueued, reservation.MessageRetrying: worker.WaitRetrying,
-	reservation.MessageDead: worker.WaitDead, reservation.MessageUnknown: worker.WaitUnknown,
+	reservation.MessageDead: worker.WaitDead, reservation.MessageUnknown: worker.WaitUnknown, reservation.MessageAbsent: worker.WaitLost,
 }

@@ -28,6 +28,7 @@ func TestWhyABuyerIsQueued(t *testing.T) {
 		"a failing consumer":  {retrying, worker.Group{Online: 1, Lag: 3}, "is failing"},
 		"nobody to retry it":  {retrying, worker.Group{}, "No consumer"},
 		"a dead letter":       {reservation.MessageEvidence{State: reservation.MessageDead}, worker.Group{}, "stopped retrying"},
+		"a lost message":      {reservation.MessageEvidence{State: reservation.MessageAbsent}, worker.Group{}, "not found in RocketMQ"},
 		"a broker is down":    {reservation.UnknownMessages("broker_unreachable"), worker.Group{}, "cannot be located"},
 		"it has been handled": {reservation.MessageEvidence{State: reservation.MessageConsumed}, worker.Group{}, ""},
 	} {

@@ -38,16 +38,17 @@ func groupFinder(readings []worker.Group, c config.RocketMQ) func(activityID str
 // measuredGroups are the daemon's last readings.
 func (f *facts) measuredGroups() []worker.Group { return cmp.Or(f.seen.Waits, &worker.Waits{}).Groups }
 
-// consumers returns the groups of the sales that are open or near. A reading made for the next sale is the newer one.
+// consumers returns the groups of the sales that are open or near.
 func (f *facts) consumers(s sales) (all []Consumer) {
-	find := groupFinder(slices.Concat(f.liveGroups, f.measuredGroups()), f.Config.RocketMQ)
+	find := groupFinder(f.measuredGroups(), f.Config.RocketMQ)
+	findLive := groupFinder(f.liveGroups, f.Config.RocketMQ)
 
 	for _, b := range NeedGateways(f.Scopes, f.now) {
 		if !s.takesBuyers(b) {
 			continue
 		}
 
-		g := find(b.Scope.ActivityID)
+		g := updated(find(b.Scope.ActivityID), findLive(b.Scope.ActivityID))
 		if !slices.ContainsFunc(all, func(c Consumer) bool { return c.SameAs(g) }) {
 			all = append(all, Consumer{Group: g, age: f.now.Sub(g.ReadAt)})
 		}
@@ -55,6 +56,23 @@ func (f *facts) consumers(s sales) (all []Consumer) {
 
 	return all
 }
+
+// updated prefers a reading that was just made to the daemon's, unless it has failed. Only the daemon can tell that a
+// group without listed members is working.
+func updated(measured, live worker.Group) worker.Group {
+	if !wasRead(live) && (wasRead(measured) || live.Unread == "") {
+		return measured
+	}
+
+	if live.Online == 0 && wasRead(measured) && measured.Online < 0 {
+		live.Online = measured.Online
+	}
+
+	return live
+}
+
+// wasRead is false for a failed reading, and for the lack of one. Those of 0.10.0 have no time.
+func wasRead(g worker.Group) bool { return g.Unread == "" && (!g.ReadAt.IsZero() || g.Online >= 0) }
 
 // Consumer is a consumer group as the status shows it.
 type Consumer struct {
@@ -64,7 +82,7 @@ type Consumer struct {
 }
 
 // BacklogKnown reports whether Lag was measured.
-func (c Consumer) BacklogKnown() bool { return c.Unread == "" && !c.ReadAt.IsZero() }
+func (c Consumer) BacklogKnown() bool { return wasRead(c.Group) }
 
 // Text gives the members and the backlog, or says why they are unknown.
 func (c Consumer) Text() texts.Text {
@@ -82,16 +100,16 @@ func (c Consumer) Text() texts.Text {
 		members = texts.Say("consumer.members", "n", c.Online)
 	}
 
+	if c.ReadAt.IsZero() {
+		return texts.Say("consumer.undated", "group", c.Name, "members", members, "lag", c.Lag)
+	}
+
 	return texts.Say("consumer.measured", "group", c.Name, "members", members, "lag", c.Lag, "time", Duration(c.age))
 }
 
 // desertedGroups returns a symptom for each group that has lost its members before a start. It outlasts the start, or
 // an all-clear would go out just when the first buyers come. unchecked has the keys of those that cannot be ruled out.
 func (f *facts) desertedGroups(s sales) (all []symptom, unchecked []string) {
-	if f.Mode.Mode() != config.ModeAct {
-		return nil, nil
-	}
-
 	find := groupFinder(f.measuredGroups(), f.Config.RocketMQ)
 	findLive := groupFinder(f.liveGroups, f.Config.RocketMQ)
 	byGroup := map[string]int{}
@@ -102,7 +120,8 @@ func (f *facts) desertedGroups(s sales) (all []symptom, unchecked []string) {
 		}
 
 		g := find(b.Scope.ActivityID)
-		if !g.MembersKnown() || g.Proxied {
+		silenced := g.Membership.Deserted && f.Mode.Mode() != config.ModeAct // it notifies nobody, but it is not over
+		if !g.MembersKnown() || g.Proxied || silenced {
 			unchecked = append(unchecked, noConsumerKey(g.Name))
 			continue
 		}

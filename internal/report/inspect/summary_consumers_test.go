@@ -43,7 +43,7 @@ func TestWhenADesertedGroupNotifies(t *testing.T) {
 		"a sale that is over":       {-5 * time.Minute, func(f *facts, _ *worker.Group) { f.Scopes[0].EndsAt = f.now }, ""},
 		"a round that never sells":  {soon, func(f *facts, _ *worker.Group) { f.current["a"] = 2 }, ""},
 		"not deserted":              {soon, func(_ *facts, g *worker.Group) { g.Membership.Deserted = false }, ""},
-		"observe mode":              {soon, func(f *facts, _ *worker.Group) { f.Mode.Configured = config.ModeObserve }, ""},
+		"observe mode":              {soon, func(f *facts, _ *worker.Group) { f.Mode.Configured = config.ModeObserve }, "unchecked"},
 		"unreadable":                {soon, func(_ *facts, g *worker.Group) { g.Unread = "broker_unreachable" }, "unchecked"},
 		"unlisted members":          {soon, func(_ *facts, g *worker.Group) { g.Online = -1 }, "unchecked"},
 		"behind a proxy":            {soon, func(_ *facts, g *worker.Group) { g.Proxied = true }, "unchecked"},
@@ -104,6 +104,14 @@ func TestTheLineAboutConsumers(t *testing.T) {
 		"unlisted members": {-time.Hour, func(_ *facts, g *worker.Group) { g.Online = -1 }, "members unknown, backlog 0"},
 		"unreadable":       {-time.Hour, func(_ *facts, g *worker.Group) { g.Unread = "broker_unreachable" }, "could not be checked"},
 		"no daemon":        {-time.Hour, func(f *facts, _ *worker.Group) { f.seen.Waits = nil }, "is unchecked"},
+		"an older leader":  {-time.Hour, func(_ *facts, g *worker.Group) { g.ReadAt = time.Time{} }, "0 members, backlog 0."},
+		"a newer reading has failed": {time.Minute, func(f *facts, g *worker.Group) {
+			f.liveGroups = []worker.Group{{Name: g.Name, Topic: g.Topic, Unread: "broker_unreachable", ReadAt: f.now}}
+		}, "measured 12 s ago"},
+		"only the daemon sees it work": {time.Minute, func(f *facts, g *worker.Group) {
+			g.Online = -1
+			f.liveGroups = []worker.Group{{Name: g.Name, Topic: g.Topic, ReadAt: f.now}}
+		}, "members unknown"},
 		"a newer reading": {time.Minute, func(f *facts, g *worker.Group) {
 			f.liveGroups = []worker.Group{{Name: g.Name, Topic: g.Topic, Online: 1, ReadAt: f.now}}
 		}, "1 member, backlog 0 (measured 0 s ago)"},

@@ -87,10 +87,16 @@ func (f *facts) withNewcomers(w waiting) impacts {
 		undecided[s.Scope.ActivityID] += f.Snapshots[i].Expiry
 	}
 
+	uncounted := max(w.offline.Lag-int64(w.Buyers), 0) // the activities share the backlog
+
 	all := impacts{}
-	for activity, impact := range w.impact {
-		queued := min(undecided[activity], w.offline.Lag)
-		impact.Buyers = max(impact.Buyers, int(queued))
+	for _, activity := range slices.Sorted(maps.Keys(w.impact)) {
+		impact := w.impact[activity]
+		recent := max(undecided[activity]-int64(impact.Buyers), 0)
+		newcomers := min(recent, uncounted)
+
+		uncounted -= newcomers
+		impact.Buyers += int(newcomers)
 		all[activity] = impact
 	}
 

@@ -54,6 +54,8 @@ type Finding struct {
 	Title texts.Text
 	Step  texts.Text
 	Sale  Sale // the earliest that it is about; zero if it is about none
+
+	figures string // follows its SKU in a list of those with the same problem
 }
 
 // Judge takes some sales of one activity, the earliest first. With nil services, it judges only the sales themselves.
@@ -142,7 +144,10 @@ func (k Stock) judge(sales []Sale) (all []Finding) {
 			if s.planned {
 				step = texts.Say("ready.short_planned_step")
 			}
-			all = append(all, s.finding(FreeUnits, NotReady, texts.Say("ready.short", "free", free, "units", s.units), step))
+
+			short := s.finding(FreeUnits, NotReady, texts.Say("ready.short", "free", free, "units", s.units), step)
+			short.figures = fmt.Sprintf(" (%d < %d)", free, s.units)
+			all = append(all, short)
 		case found, s.planned && k.reference: // the creation adds the row to shop.stock
 		case k.dismissed[s.VersionID]:
 			all = append(all, s.finding(StockRow, Skipped, texts.Say("ready.dismissed"), texts.Text{}))

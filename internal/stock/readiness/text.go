@@ -1,6 +1,7 @@
 package readiness
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/seckill/reconciler/internal/texts"
@@ -39,25 +40,28 @@ func (r Report) Lines(all bool) (lines []texts.Text) {
 	return lines
 }
 
-// Warnings describes the findings that were not skipped. The first finding of a check about a SKU also names the other
-// SKUs that have failed it.
+// particulars are the parts of a title that differ between SKUs with the same problem.
+var particulars = regexp.MustCompile(`\(activity .*\)|\d+`)
+
+// Warnings describes the findings that were not skipped. The first finding about a SKU also names the other SKUs with
+// the same problem.
 func (r Report) Warnings() (warnings []texts.Text) {
 	type kind struct {
-		check, state string
-		version      int64
+		problem string
+		version int64
 	}
 
 	position := map[kind]int{}
 	others := map[int][]string{}
 
 	for _, f := range r.Findings {
-		key := kind{f.Check, f.State, f.Sale.Version}
+		key := kind{particulars.ReplaceAllString(f.Title.EN, ""), f.Sale.Version}
 		first, repeated := position[key]
 
 		switch {
 		case f.State == Skipped:
 		case repeated && f.Sale.SKUID != "":
-			others[first] = append(others[first], f.Sale.SKUID)
+			others[first] = append(others[first], f.Sale.SKUID+f.figures)
 		default:
 			position[key] = len(warnings)
 			warnings = append(warnings, f.Text())

@@ -206,6 +206,9 @@ wait.delivered:
 consumer.measured:
   en: 'Consumer group `{group}`: {members}, backlog {lag} (measured {time} ago).'
   zh: 消费组 `{group}`：{members}，积压 {lag} 条（{time}前测得）。
+consumer.undated:
+  en: 'Consumer group `{group}`: {members}, backlog {lag}.'
+  zh: 消费组 `{group}`：{members}，积压 {lag} 条。
 consumer.members:
   en: '{n} members'
   one: 1 member
