@@ -39,7 +39,7 @@ func (g *Gateway) seekOrder(ctx context.Context, s *search) error {
 		read.ids = append(read.ids, p.id)
 	}
 
-	if !g.polls.do(ctx, read) {
+	if !g.polls.await(ctx, read, g.o.Timeout) {
 		return errOrderNotSought
 	}
 

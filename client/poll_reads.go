@@ -78,14 +78,19 @@ func (p *pollReads) do(ctx context.Context, read *pollRead) bool {
 
 	switch p.budget.outlook(wait) {
 	case pollTimely:
-		err := p.batches.do(ctx, "", read, max(len(read.ids), 1), wait)
-		return err == nil && read.records != nil
+		return p.await(ctx, read, wait)
 	case pollUnhealthy:
 		p.batches.inBackground(ctx, "", read)
 		return false
 	default:
 		return false
 	}
+}
+
+// await is [pollReads.do] for a lookup that has no answer without the read, and so waits for a slow batch too.
+func (p *pollReads) await(ctx context.Context, read *pollRead, wait time.Duration) bool {
+	err := p.batches.do(ctx, "", read, max(len(read.ids), 1), wait)
+	return err == nil && read.records != nil
 }
 
 func (g *Gateway) queryPolls(ctx context.Context, reads []*pollRead) (int, error) {

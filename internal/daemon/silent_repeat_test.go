@@ -75,11 +75,12 @@ func TestAQueuedRepeatHidesNoFaultyConsumer(t *testing.T) {
 	s.step(daemon.JobEarlyRecovery)
 	s.wantSends("1", ids...)
 
-	for _, id := range ids { // the minute passes, and the copies stay queued
+	for _, id := range ids { // the minute passes, and no copy is consumed
 		sentMS := time.Now().Add(-2 * time.Minute).UnixMilli()
 		s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "reserved_at_ms", sentMS, "updated_at_ms", sentMS)
 	}
 
+	s.messageIs(reservation.MessageDead, ids[2:]...)
 	s.restart()
 	s.wantAfterPass(1, 0)
 

@@ -97,7 +97,9 @@ func (b *backend) buy(ctx context.Context, c *click) (reply client.Reply, err er
 	}
 
 	reply, err = b.reserve(ctx, c.Request)
-	if reply.Code != codeAlreadyReserved {
+
+	// A click whose own reservation is lost first seeks its own order.
+	if lostOwn := c.lost && c.earlier == ""; lostOwn || reply.Code != codeAlreadyReserved {
 		return reply, err
 	}
 

@@ -168,10 +168,10 @@ func (p *progress) doubts(answer *response, now time.Time) bool {
 	seekLimit := now.Add(seekTime).Unix() + 1 // rounded up
 
 	switch {
-	case answer.Code == codeAlreadyReserved: // an earlier click holds a unit, and a purchase turns to that one
-		*p = progress{step: stepRetry, setbacks: p.setbacks}
 	case p.seeks() && now.Unix() < p.seekUntil:
 		p.seekUntil = min(p.seekUntil, seekLimit) // another instance's clock may be ahead
+	case answer.Code == codeAlreadyReserved && !p.lost: // another click holds a unit, and a purchase turns to that one
+		*p = progress{step: stepRetry, setbacks: p.setbacks}
 	case p.seeks() && !answer.Final: // no order has come, and a purchase gets the refusal stored
 		*p = progress{step: stepRetry, setbacks: p.setbacks}
 	case p.seeks():

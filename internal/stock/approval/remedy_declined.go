@@ -109,11 +109,16 @@ func (s subject) unanswered() bool {
 
 // awaitsDecision reports whether the consumer has taken the message without answering it.
 func (s subject) awaitsDecision() bool {
-	return s.unanswered() && (s.messages.State == reservation.MessageConsumed || s.repeatOnItsWay())
+	return s.unanswered() && (s.messages.State == reservation.MessageConsumed || s.repeatUnconsumed())
 }
 
 // inFlight reports whether an unanswered reservation's message may still reach the consumer, and is not silent.
 func (s subject) inFlight() bool { return s.unanswered() && s.onItsWay() && !s.Reservation.Repeated() }
+
+// repeatUnconsumed reports whether the message was consumed, and the copy of its early resend is queued, retried or dead.
+func (s subject) repeatUnconsumed() bool {
+	return s.Reservation.Repeated() && !s.messages.Unread() && s.messages.State != reservation.MessageConsumed
+}
 
 // repeatOnItsWay reports whether the message was consumed, and the copy of its early resend may still reach the consumer.
 func (s subject) repeatOnItsWay() bool { return s.Reservation.Repeated() && s.onItsWay() }
@@ -141,7 +146,7 @@ func (a *Approver) declined(s subject) (Action, texts.Text) {
 		return a.resendable(s)
 	case s.approved && !s.releaseDue():
 		return None, texts.Say("approval.at_expiry")
-	case a.chosen != Resend && s.unanswered() && s.repeatOnItsWay(): // the halt counts it, so the decision must cover it
+	case a.chosen != Resend && s.unanswered() && s.repeatUnconsumed(): // the halt counts it, so the decision must cover it
 		return Release, texts.Text{}
 	case a.chosen == Resend, action.Verb != reservation.VerbRelease || !consumed:
 		return s.notNeeded(reservation.Decide(a.input(s)))

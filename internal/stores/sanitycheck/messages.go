@@ -173,6 +173,10 @@ func wasSent(r reservation.Reservation) bool { return !r.Status.Unsent() }
 // expectedOfGateway reports whether the gateway has said that a broker took the message, and that message has
 // not been seen to arrive: the buyer still waits, or the daemon has once found it missing.
 func expectedOfGateway(r reservation.Reservation) bool {
+	if r.Repeated() { // its message was found, so only an earlier send tells whose that was
+		return r.Status == reservation.StatusEnqueued && r.SendCount == 1
+	}
+
 	if r.Status == reservation.StatusEnqueued && (r.SendCount == 0 || r.LastSentAtMS > r.UpdatedAtMS) {
 		return true
 	}
