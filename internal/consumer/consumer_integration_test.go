@@ -30,7 +30,10 @@ func TestOnlyFailingMessagesAreRetried(t *testing.T) {
 		healthy = slices.Concat(healthy, s.send(stocked, 9), s.send(soldOut, 1))
 	}
 
-	p := s.start("CONSUMER_POSTGRES_URL="+stacktest.PgBouncer(t, s.loginURL, "pool_mode = transaction"), "LOG_LEVEL=debug")
+	pooler := "CONSUMER_POSTGRES_URL=" + stacktest.PgBouncer(t, s.loginURL, "pool_mode = transaction")
+	s.wantRefusal("check consumer.postgres_url", strings.Replace(pooler, "://", "://unknown_", 1))
+
+	p := s.start(pooler, "LOG_LEVEL=debug")
 	s.awaitOutcomes(healthy)
 	p.awaitCount("P0002", len(failing))
 

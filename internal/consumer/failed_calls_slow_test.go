@@ -185,20 +185,15 @@ func TestSlowAConsumerThatCannotWorkLeavesItsGroup(t *testing.T) {
 	t.Parallel()
 
 	for name, tt := range map[string]struct{ fault, repair, advice string }{
-		"login":        {`ALTER ROLE {login} NOLOGIN`, `ALTER ROLE {login} LOGIN`, "check consumer.postgres_url"},
-		"pooled login": {`ALTER ROLE {login} NOLOGIN`, `ALTER ROLE {login} LOGIN`, "check consumer.postgres_url"},
-		"grant":        {`REVOKE seckill_consumer FROM {login}`, `GRANT seckill_consumer TO {login}`, "GRANT seckill_consumer TO"},
-		"function":     {`ALTER FUNCTION create_order RENAME TO gone`, `ALTER FUNCTION gone RENAME TO create_order`, "create_order(jsonb) is missing"},
+		"login":    {`ALTER ROLE {login} NOLOGIN`, `ALTER ROLE {login} LOGIN`, "check consumer.postgres_url"},
+		"grant":    {`REVOKE seckill_consumer FROM {login}`, `GRANT seckill_consumer TO {login}`, "GRANT seckill_consumer TO"},
+		"function": {`ALTER FUNCTION create_order RENAME TO gone`, `ALTER FUNCTION gone RENAME TO create_order`, "create_order(jsonb) is missing"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
 			s := openShop(t, stacktest.Shared(t))
 			login := strings.NewReplacer("{login}", fmt.Sprintf("%q", s.parsedLogin().User.Username()))
-			if name == "pooled login" {
-				s.set("CONSUMER_POSTGRES_URL=" + stacktest.PgBouncer(t, s.loginURL, "pool_mode = transaction", "server_login_retry = 1"))
-			}
-
 			p := s.startReady()
 
 			s.exec(login.Replace(tt.fault))
