@@ -28,7 +28,7 @@ func (v view) paidLate() bool {
 func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation, noted map[findingKey]MemberQuery) *Report {
 	report := last.report
 	last.excuseRepaidOrders()
-	last.excuseBeyondQuota()
+	r.excuseBeyondQuota(ctx, last)
 	r.excuseReplacedRounds(ctx, last)
 	if cancelled(ctx) || !report.Drift() {
 		return report

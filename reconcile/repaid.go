@@ -28,7 +28,7 @@ func (c reconciliation) excuseRepaidOrders() {
 
 // excuseBeyondQuota excuses the oversales that the shop has the goods for, that late payments explain in full, and that no buyer
 // can enlarge. Those payments still get the next free units.
-func (c reconciliation) excuseBeyondQuota() {
+func (r *Reconciler) excuseBeyondQuota(ctx context.Context, c reconciliation) {
 	paidLate := map[reservation.VersionID]int64{}
 	_, late := c.lateFindings()
 	for _, query := range late {
@@ -46,7 +46,7 @@ func (c reconciliation) excuseBeyondQuota() {
 	for i := range c.report.Findings {
 		f := &c.report.Findings[i]
 		version := f.Scope.Reservation().VersionID()
-		if f.covered != nil && !sells[version] && f.covered.orders <= paidLate[version]+f.covered.paidAfterRolls {
+		if f.covered != nil && !sells[version] && r.explainsExcess(ctx, version, *f.covered, paidLate[version]) {
 			covered[version] = true
 			f.cause = texts.CauseBeyondQuota
 			f.addEvidence(map[string]any{texts.EvidenceQuota: f.covered.quota, texts.EvidenceQuotaNeeded: f.covered.quota + f.covered.orders})
@@ -58,6 +58,23 @@ func (c reconciliation) excuseBeyondQuota() {
 		c.excuseLatePayments(beyondQuota, func(s Scope) bool { return covered[s.Reservation().VersionID()] })
 		c.report.finish(time.Now())
 	}
+}
+
+// explainsExcess reports whether so many late payments without a unit account for a covered excess. They were found after the
+// orders were counted, and a cancellation or an addition may have served some in between. So it counts again before it says no.
+func (r *Reconciler) explainsExcess(ctx context.Context, v reservation.VersionID, counted coveredExcess, paidLate int64) bool {
+	if counted.orders <= paidLate+counted.paidAfterRolls {
+		return true
+	}
+
+	chains, err := r.counter().Chains(ctx, []reservation.VersionID{v})
+	if err != nil || chains[v] == nil {
+		return false
+	}
+
+	now := chains[v]
+
+	return now.Room() >= 0 || (now.CoversExcess() && -now.Room() <= paidLate+now.PaidAfterRolls())
 }
 
 // excuseReplacedRounds excuses the late payments of replaced rounds, whose units the shop's row provides.

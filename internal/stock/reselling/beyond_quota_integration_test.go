@@ -5,6 +5,7 @@ package reselling_test
 import (
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -83,6 +84,29 @@ func TestCoveredLatePaymentsAreOnlyANotice(t *testing.T) {
 			s.cancel("after-buyer0")
 			s.want(s.twice(), "returned=1", 0)
 			s.equal("after the next free unit", s.longWaits(), []int{2, 0})
+		})
+	}
+}
+
+func TestACoveredPaymentThatGetsItsUnitDuringARunIsNoOversale(t *testing.T) {
+	t.Parallel()
+
+	for _, orders := range []int{1, 3} {
+		t.Run(strconv.Itoa(orders), func(t *testing.T) {
+			s := newWarehouse(t, 4, 400, freeColumn)
+			s.payBeyondQuota(orders)
+			s.must(s.twice().Err)
+
+			s.beforeHashes = func() { // the orders are counted, and the reservations come next
+				s.beforeHashes = nil
+				s.cancel("after-buyer0")
+				s.want(s.twice(), "returned=1", 0)
+			}
+
+			report := s.compare(reconcile.Options{AwaitLatePayments: true})
+			s.equal("the unit came meanwhile", s.beforeHashes == nil, true)
+			s.equal("the tasks", kindsAndCauses(report), []string(nil))
+			s.equal("the verdict", report.Verdict, reconcile.VerdictConsistent)
 		})
 	}
 }
