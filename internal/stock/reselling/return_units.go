@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
+	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -57,6 +58,9 @@ func (s *sweep) writeOff(ctx context.Context, v *version, scope reservation.Scop
 	}
 
 	safe, err := s.keeper.WriteOff(ctx, v.VersionID, int64(len(members)))
+	if errors.Is(err, allocator.ErrNeedsOperator) { // reconciliation counts on the write-off, and opens no task
+		s.unbooked = append(s.unbooked, unbooked{version: v.VersionID, obstacle: obstacle{reason: ReasonOffersTooMany}, needsOperator: true, waiting: len(members)})
+	}
 	if !safe {
 		s.wait(ReasonOffersTooMany, "", members...)
 		return nil, unlessRefused(err)
