@@ -92,7 +92,10 @@ func TestOnlyARowThatShowsTheRestockWaivesMaxReturn(t *testing.T) {
 func TestTheTallyDecidesWhatTheDifferenceCannot(t *testing.T) {
 	t.Parallel()
 
-	const delivery, regularOrder = `UPDATE shop.warehouse SET goods = goods + 100`, `UPDATE shop.warehouse SET regular = regular + 1`
+	const (
+		delivery     = `UPDATE shop.warehouse SET goods = goods + 100`
+		regularOrder = `UPDATE shop.warehouse SET regular = regular + 1`
+	)
 
 	for name, c := range map[string]struct {
 		columns          string
