@@ -13,6 +13,8 @@ import (
 func TestOnlyAChangedLimitDelaysRestores(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
+	s.inRedis("hset", s.sale.ReservationKey("zoe"), "order_id", "o-zoe") // or filling it in would be one of the repairs
+
 	lost := config.Default().Reconcile.MaxRepairs + 10
 	s.run(exitDone, "scope supply $SKU --version 1 --add 2000 --reason more")
 	s.sql(`WITH counted AS (UPDATE shop.stock SET sold = sold + $3::int)

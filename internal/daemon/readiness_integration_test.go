@@ -30,7 +30,7 @@ func TestAnUnreadySaleNotifiesFromHalfAnHourBeforeItsStart(t *testing.T) {
 		"ready":                {startsIn: 29 * time.Minute, row: 10},
 		"no row":               {startsIn: 29 * time.Minute, notifies: "no stock row", tasks: 1},
 		"no row, and started":  {startsIn: -time.Minute, notifies: "no stock row", tasks: 1},
-		"no row for long":      {startsIn: -40 * time.Minute},
+		"no row for long":      {startsIn: -40 * time.Minute, notifies: "no stock row", tasks: 1},
 		"no row, but early":    {startsIn: 40 * time.Minute},
 		"too few units":        {startsIn: 29 * time.Minute, row: 9, notifies: "has 9 free"},
 		"a later round":        {startsIn: 29 * time.Minute, row: 10, laterRound: true, notifies: "will never sell"},
