@@ -59,7 +59,7 @@ func (c Chain) With(e Evidence) Chain {
 
 // wasReset reports whether the shop has cleared a version's row to 0 of 0 after its sale. Such a row counts as deleted, or all
 // its orders would be an overdraft. Without orders, the row is simply right.
-func (e Evidence) wasReset(version int64) bool {
+func (e *Evidence) wasReset(version int64) bool {
 	return e.Rows[version] == Row{} && e.Orders[version].Active > 0 && e.Final[version]
 }
 

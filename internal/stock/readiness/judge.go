@@ -121,7 +121,7 @@ func judgeVersions(superseded []Sale) (all []Finding) {
 	return all
 }
 
-func (k Stock) judge(sales []Sale) (all []Finding) {
+func (k Stock) judge(sales []Sale) []Finding {
 	switch {
 	case len(sales) == 0:
 		return nil
@@ -129,8 +129,12 @@ func (k Stock) judge(sales []Sale) (all []Finding) {
 		return unchecked(StockRow, texts.Say("ready.stock_unread"))
 	case !k.rows.HasView:
 		return []Finding{{Check: StockRow, State: Skipped, Title: texts.Say("ready.no_view")}}
+	default:
+		return k.judgeRows(sales)
 	}
+}
 
+func (k Stock) judgeRows(sales []Sale) (all []Finding) {
 	for _, s := range sales {
 		row, found := k.rows.Serving[s.VersionID]
 		free := max(row.Free, 0)
