@@ -185,7 +185,7 @@ func (b *brokenSetup) lasts(checked error, commits int64, now time.Time) bool {
 		*b = brokenSetup{commits: commits}
 	}
 
-	if !errors.Is(checked, errSetup) {
+	if !needsRepair(checked) {
 		return false
 	}
 

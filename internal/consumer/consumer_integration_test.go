@@ -31,7 +31,9 @@ func TestOnlyFailingMessagesAreRetried(t *testing.T) {
 	}
 
 	pooler := "CONSUMER_POSTGRES_URL=" + stacktest.PgBouncer(t, s.loginURL, "pool_mode = transaction")
-	s.wantRefusal("check consumer.postgres_url", strings.Replace(pooler, "://", "://unknown_", 1))
+	refused := s.start(strings.Replace(pooler, "://", "://unknown_", 1))
+	refused.awaitNotReady("the pooler refuses this consumer's login")
+	refused.terminate()
 
 	p := s.start(pooler, "LOG_LEVEL=debug")
 	s.awaitOutcomes(healthy)

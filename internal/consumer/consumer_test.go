@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Each letter is one check, five seconds after the last: s finds a broken setup, o an outage, and a dot nothing. Before a
-// capital S, a call has committed.
+// Each letter is one check, five seconds after the last: s finds a broken setup, p a pooler's refusal, o an outage, and a dot
+// nothing. Before a capital S, a call has committed.
 func TestOnlyALastingBrokenSetupEndsTheMembership(t *testing.T) {
-	results := map[rune]error{'s': errSetup, 'S': errSetup, 'o': errors.New("connection refused")}
+	results := map[rune]error{'s': errSetup, 'S': errSetup, 'p': errPoolerRefusal, 'o': errors.New("connection refused")}
 
 	for checks, want := range map[string]bool{
-		"sss": false, "ssss": true, "sss.sss": false, "sssSss": false, "sssSsss": true, "soos": true,
+		"sss": false, "ssss": true, "sss.sss": false, "sssSss": false, "sssSsss": true, "soos": true, "pppp": true,
 		"sooooooo": false, strings.Repeat("o", 100) + "sss": false,
 	} {
 		var (

@@ -10,6 +10,11 @@ import (
 // errSetup marks the errors that only an operator can end.
 var errSetup = errors.New("PostgreSQL is not set up for this consumer")
 
+// errPoolerRefusal is like errSetup, but does not end a first start: a pooler may load its users and databases later.
+var errPoolerRefusal = errors.New("the pooler refuses this consumer's login")
+
+func needsRepair(err error) bool { return errors.Is(err, errSetup) || errors.Is(err, errPoolerRefusal) }
+
 // checkSQL finds place_order in the catalog, because the login may lack USAGE on its schema.
 const checkSQL = `
 SELECT current_setting('transaction_read_only')::boolean, quote_ident(current_user),
@@ -28,7 +33,7 @@ func (o *orders) check(ctx context.Context) error {
 	defer cancel()
 
 	err := o.checkSetup(ctx)
-	o.lacksSetup.Store(errors.Is(err, errSetup))
+	o.lacksSetup.Store(needsRepair(err))
 
 	if err != nil {
 		return err
@@ -79,7 +84,9 @@ func (o *orders) checkSetup(ctx context.Context) error {
 	err := o.db.QueryRow(ctx, checkSQL, o.function).Scan(&readOnly, &login, &mayPlace, &mayCreate)
 
 	switch {
-	case isRefusal(err):
+	case isPoolerRefusal(err):
+		return fmt.Errorf("%w: check consumer.postgres_url: %w", errPoolerRefusal, err)
+	case hasState(err, "28", "3D", "42", "22", "0A"): // The login, the database or the function's name was refused.
 		return fmt.Errorf("%w: check consumer.postgres_url and consumer.function: %w", errSetup, err)
 	case err != nil:
 		return fmt.Errorf("consumer.postgres_url reaches no writable PostgreSQL: %w", err)
@@ -101,12 +108,7 @@ func (o *orders) checkSetup(ctx context.Context) error {
 
 var poolersRefusal = regexp.MustCompile(`authentication failed|not permitted to log in|no such (user|database)`)
 
-// isRefusal reports whether the login, the database or the function's name was refused. PgBouncer has one SQLSTATE for
-// a refusal and for an outage, so only its text tells them apart.
-func isRefusal(err error) bool {
-	if hasState(err, "08P01") {
-		return poolersRefusal.MatchString(serverError(err).Message)
-	}
-
-	return hasState(err, "28", "3D", "42", "22", "0A")
+// isPoolerRefusal reads the text, because PgBouncer has one SQLSTATE for a refusal and for an outage.
+func isPoolerRefusal(err error) bool {
+	return hasState(err, "08P01") && poolersRefusal.MatchString(serverError(err).Message)
 }
