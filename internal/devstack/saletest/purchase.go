@@ -2,7 +2,6 @@ package saletest
 
 import (
 	"context"
-	"fmt"
 	"testing"
 	"time"
 
@@ -53,27 +52,6 @@ func (p Purchase) exec(ctx context.Context, db Execer, sql string) error {
 	return err
 }
 
-// Step adds a script call for a reservation to a batch, and returns a check of its result.
-type Step func(b *lua.Batch, id string) (check func() error)
-
-// Take runs the steps in one pipeline, which Redis executes without a break. So a running daemon sees only the final
-// state, however long the test stalls.
-func Take(tb testing.TB, scripts *lua.Runner, id string, steps ...Step) {
-	tb.Helper()
-	batch, checks := scripts.Batch(), make([]func() error, len(steps))
-	for i, add := range steps {
-		checks[i] = add(batch, id)
-	}
-	if err := batch.Run(tb.Context()); err != nil {
-		tb.Fatal(err)
-	}
-	for i, check := range checks {
-		if err := check(); err != nil {
-			tb.Fatalf("step %d of %s: %v", i, id, err)
-		}
-	}
-}
-
 // Reserving is the step that makes the reservation.
 func (p Purchase) Reserving(ttl time.Duration) Step {
 	return func(b *lua.Batch, _ string) func() error {
@@ -83,27 +61,4 @@ func (p Purchase) Reserving(ttl time.Duration) Step {
 			return Replied(reply, err, reply.Code == lua.ReserveAccepted)
 		}
 	}
-}
-
-// Walking are the steps that take a reservation through the statuses.
-func Walking(scope reservation.Scope, statuses ...reservation.Status) []Step {
-	steps := make([]Step, len(statuses))
-	for i, to := range statuses {
-		steps[i] = func(b *lua.Batch, id string) func() error {
-			r := b.Transition(scope, lua.TransitionArgs{ReservationID: id, Target: to})
-			return func() error {
-				reply, err := r.Get()
-				return Replied(reply, err, reply.Code == lua.TransitionUpdated)
-			}
-		}
-	}
-	return steps
-}
-
-// Replied returns nil if a call succeeded with the expected reply.
-func Replied(reply any, err error, expected bool) error {
-	if err == nil && !expected {
-		err = fmt.Errorf("%+v", reply)
-	}
-	return err
 }

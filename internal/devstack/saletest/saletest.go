@@ -1,8 +1,7 @@
-// Package saletest puts a version on sale for a test: in the daemon's registry
-// ([Register]), in Redis ([Provision]), in the reference shop ([Stock]), or in
-// all of them ([Open]). It is on sale from a minute ago for an hour, and kept
-// for a day. [Scripts] and [Store] are the ways into Redis, and a [Purchase] is reserved and ordered.
-// [Exec], [Value] and [Column] run SQL, and fail the test on an error.
+// Package saletest gives a test the reference shop ([NewShop]), and puts a version on sale: in the daemon's registry
+// ([Register]), in Redis ([Provision]), in the shop's tables ([Stock]), or in all of them ([Open]). It is on sale from
+// a minute ago for an hour, and kept for a day. A [Purchase] is reserved and ordered, and [Hash] and [Claim] read what
+// became of it. [Exec], [Value] and [Column] run SQL, and fail the test on an error.
 package saletest
 
 import (
@@ -89,6 +88,19 @@ func Store(tb testing.TB, settings config.Redis, timeout time.Duration) (*rediss
 		tb.Fatal(err)
 	}
 	return store, clients
+}
+
+// PostgresStore opens the daemon's store over a database, with patient settings.
+func PostgresStore(tb testing.TB, url string, options ...pgstore.Option) *pgstore.Store {
+	tb.Helper()
+
+	store, err := pgstore.Open(tb.Context(), Postgres(url), options...)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(store.Close)
+
+	return store
 }
 
 // Register writes the version of a scope into the registry, active and

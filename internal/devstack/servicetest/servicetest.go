@@ -3,11 +3,14 @@ package servicetest
 
 import (
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/services"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // New builds the services with the default settings.
@@ -24,4 +27,14 @@ func With(tb testing.TB, redis *redisstore.Store, postgres *pgstore.Store, setti
 		tb.Fatal(err)
 	}
 	return s
+}
+
+// Spec describes a version that is on sale from a minute ago for an hour.
+func Spec(id reservation.VersionID, total, buckets int64) sales.Spec {
+	now := time.Now()
+
+	return sales.Spec{
+		ActivityID: id.ActivityID, SKUID: id.SKUID, Version: id.Version, Total: total, Buckets: buckets,
+		StartsAt: now.Add(-time.Minute), EndsAt: now.Add(time.Hour), Retention: sales.DefaultRetention,
+	}
 }
