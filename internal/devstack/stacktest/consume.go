@@ -10,7 +10,7 @@ func StartConsumer(tb testing.TB, cmd *exec.Cmd) *Server {
 	tb.Helper()
 
 	server := StartServer(tb, cmd)
-	server.Await("the consumer is ready", func() bool { return server.hasLogged("consumer is ready") })
+	server.AwaitLog(1, "consumer is ready")
 
 	return server
 }

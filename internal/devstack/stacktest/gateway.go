@@ -23,7 +23,7 @@ func StartGateway(tb testing.TB, cmd *exec.Cmd) *Server {
 	tb.Helper()
 	cmd.Dir = tb.TempDir() // without a gateway.yaml
 	server := StartServer(tb, cmd)
-	server.Await("the gateway listens", func() bool { return server.hasLogged("gateway is listening") })
+	server.AwaitLog(1, "gateway is listening")
 	return server
 }
 

@@ -46,7 +46,7 @@ func PgBouncers(tb testing.TB, databaseURL string, processes int, settings ...st
 	}
 	for range processes {
 		pooler := StartServer(tb, exec.CommandContext(tb.Context(), Tool(tb, "/usr/sbin/pgbouncer", "pgbouncer"), ini))
-		pooler.Await("it listens", func() bool { return pooler.hasLogged("process up") })
+		pooler.AwaitLog(1, "process up")
 	}
 	u.Host = addr
 	return u.String()

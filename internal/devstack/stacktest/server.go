@@ -1,17 +1,18 @@
 package stacktest
 
 import (
-	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -43,49 +44,97 @@ func StartServer(tb testing.TB, cmd *exec.Cmd) *Server {
 	}()
 	tb.Cleanup(func() {
 		s.Kill()
-		if text, _ := os.ReadFile(log.Name()); tb.Failed() {
-			tb.Logf("%s:\n%s", cmd.Path, text[max(0, len(text)-3000):])
+		if tb.Failed() {
+			text := s.Log()
+			tb.Logf("%s:\n%s", s, text[max(0, len(text)-4000):])
 		}
 	})
 	return s
 }
 
-func (s *Server) hasLogged(text string) bool {
-	log, _ := os.ReadFile(s.log)
-	return bytes.Contains(log, []byte(text))
+// String is the program's command line.
+func (s *Server) String() string { return s.cmd.String() }
+
+// Log is all that the program has printed so far.
+func (s *Server) Log() string {
+	s.tb.Helper()
+
+	text, err := os.ReadFile(s.log)
+	if err != nil {
+		s.tb.Error(err)
+	}
+
+	return string(text)
+}
+
+// Logged counts the lines of the log that contain the text.
+func (s *Server) Logged(text string) (lines int) {
+	for line := range strings.Lines(s.Log()) {
+		if strings.Contains(line, text) {
+			lines++
+		}
+	}
+
+	return lines
 }
 
 // PID is the program's process id.
 func (s *Server) PID() int { return s.cmd.Process.Pid }
 
+// Signal sends a signal, unless the program has ended.
+func (s *Server) Signal(signal os.Signal) {
+	s.tb.Helper()
+
+	if err := s.cmd.Process.Signal(signal); err != nil && !errors.Is(err, os.ErrProcessDone) {
+		s.tb.Errorf("send %s to %s: %v", signal, s, err)
+	}
+}
+
 // Kill ends the program without warning, and waits until it is gone.
 func (s *Server) Kill() {
-	_ = s.cmd.Process.Kill() // it may have ended already
+	s.Signal(os.Kill)
 	<-s.ended
 }
 
 // Stop asks the program to end, and waits until it is gone.
 func (s *Server) Stop() {
-	_ = s.cmd.Process.Signal(os.Interrupt) // it may have ended already
+	s.Signal(os.Interrupt)
 	<-s.ended
 }
 
-// Succeeds waits until the program ends by itself, and reports whether its exit status is 0.
-func (s *Server) Succeeds() bool {
+// Ended is closed when the program is gone.
+func (s *Server) Ended() <-chan struct{} { return s.ended }
+
+// Wait waits until the program ends, and tells how.
+func (s *Server) Wait() *os.ProcessState {
 	<-s.ended
-	return s.cmd.ProcessState.Success()
+	return s.cmd.ProcessState
 }
+
+// Succeeds waits until the program ends by itself, and reports whether its exit status is 0.
+func (s *Server) Succeeds() bool { return s.Wait().Success() }
 
 // Await waits for a condition. The test fails if the program ends first.
 func (s *Server) Await(what string, reached func() bool) {
 	s.tb.Helper()
+	s.poll(100*time.Millisecond, what, reached)
+}
+
+// AwaitLog waits for n lines that contain the text. It returns promptly, so that a test can interrupt what follows them.
+func (s *Server) AwaitLog(n int, text string) {
+	s.tb.Helper()
+	s.poll(5*time.Millisecond, fmt.Sprintf("%q is logged %d times", text, n), func() bool { return s.Logged(text) >= n })
+}
+
+func (s *Server) poll(pause time.Duration, what string, reached func() bool) {
+	s.tb.Helper()
 	for deadline := time.After(5 * Patience); !reached(); {
 		select {
 		case <-s.ended:
-			s.tb.Fatalf("%s ended before %s", s.cmd.Path, what)
+			s.tb.Fatalf("%s ended (%s) before %s", s, s.Wait(), what)
 		case <-deadline:
 			s.tb.Fatalf("waited in vain until %s", what)
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(pause):
 		}
 	}
 }
