@@ -60,7 +60,7 @@ func TestSlowDeepPassGoesOn(t *testing.T) {
 	program := stacktest.Program(t)
 	for name, cut := range map[string]func(s *sale, p *process){
 		"killed": func(s *sale, p *process) {
-			p.kill()
+			p.Kill()
 			s.start(program, "run", "--mode", "act")
 		},
 		"stopped": func(s *sale, p *process) {
@@ -71,7 +71,7 @@ func TestSlowDeepPassGoesOn(t *testing.T) {
 			if err := s.stack.Postgres().Restart(s.t.Context()); err != nil {
 				s.t.Fatal(err)
 			}
-			p.awaitLog(2, logHolding)
+			p.AwaitLog(2, logHolding)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

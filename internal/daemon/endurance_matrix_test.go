@@ -145,7 +145,7 @@ func (s *sale) holds(p *process, address string) inhabited {
 		goroutines: value("go_goroutines"), files: value("process_open_fds"),
 		heap: value("go_memstats_next_gc_bytes") / 2, resident: value("process_resident_memory_bytes"),
 	}
-	connections, err := connectionsOf(p.cmd.Process.Pid)
+	connections, err := connectionsOf(p.PID())
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -303,10 +303,8 @@ func label(m *dto.Metric, name string) string {
 func (p *process) address() string {
 	p.t.Helper()
 	const line = "listening"
-	p.awaitLog(1, line)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, l := range p.stderr {
+	p.AwaitLog(1, line)
+	for l := range strings.Lines(p.Log()) {
 		if _, address, found := strings.Cut(l, "msg="+line+" address="); found {
 			return strings.TrimSpace(address)
 		}
@@ -442,7 +440,7 @@ func TestMatrixRestartsUnderLoad(t *testing.T) {
 	manager := s.watch()
 	began := time.Now()
 	p := s.start(program, "run", "--mode", "act")
-	p.awaitLog(1, logHolding)
+	p.AwaitLog(1, logHolding)
 	address := p.address()
 
 	warm := crowd()

@@ -456,10 +456,5 @@ func (s *sale) operator() *pgstore.Store {
 // store opens a store for the test's own queries.
 func (s *sale) store(url string) *pgstore.Store {
 	s.t.Helper()
-	store, err := pgstore.Open(s.t.Context(), saletest.Postgres(url))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.t.Cleanup(store.Close)
-	return store
+	return saletest.PostgresStore(s.t, url)
 }

@@ -3,19 +3,14 @@
 package daemon_test
 
 import (
-	"bufio"
-	"context"
 	"errors"
 	"flag"
-	"fmt"
-	"io"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -50,101 +45,31 @@ func (s *sale) environment() []string {
 
 // process is a running copy of the daemon's program.
 type process struct {
-	t   *testing.T
-	cmd *exec.Cmd
+	*stacktest.Server
 
-	mu     sync.Mutex
-	stderr []string
-	ended  chan struct{}
-	err    error
+	t *testing.T
 }
 
 // start runs the program. It is killed at the end of the test if it still runs.
 func (s *sale) start(path string, args ...string) *process {
 	s.t.Helper()
-	p := &process{t: s.t, ended: make(chan struct{})}
-	p.cmd = exec.CommandContext(context.WithoutCancel(s.t.Context()), path, args...)
-	p.cmd.Dir = filepath.Dir(path) // no config.yaml there
-	p.cmd.Env = s.environment()
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	out, err := p.cmd.StderrPipe()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	if err := p.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	go p.read(out)
-	s.t.Cleanup(func() {
-		p.signal(syscall.SIGKILL)
-		<-p.ended
-		if s.t.Failed() {
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			s.t.Logf("end of the log of %s:\n%s", strings.Join(p.cmd.Args[1:], " "), strings.Join(p.stderr[max(0, len(p.stderr)-15):], "\n"))
-		}
-	})
-	return p
-}
 
-func (p *process) read(out io.Reader) {
-	lines := bufio.NewScanner(out)
-	lines.Buffer(nil, 16<<20) // a longer line would end the reading, and block the process
-	for lines.Scan() {
-		p.mu.Lock()
-		p.stderr = append(p.stderr, fmt.Sprintf("%.400s", lines.Text()))
-		p.mu.Unlock()
-	}
-	p.err = p.cmd.Wait()
-	close(p.ended)
-}
+	cmd := exec.Command(path, args...)
+	cmd.Dir = filepath.Dir(path) // no config.yaml there
+	cmd.Env = s.environment()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 
-// awaitLog waits for n lines that have the text in them.
-func (p *process) awaitLog(n int, text string) {
-	p.t.Helper()
-	for end := time.Now().Add(patience); p.logged(text) < n; time.Sleep(5 * time.Millisecond) {
-		select {
-		case <-p.ended:
-			p.t.Fatalf("the daemon ended before it logged %q: %v", text, p.err)
-		default:
-		}
-		if time.Now().After(end) {
-			p.t.Fatalf("the daemon has not logged %q %d times", text, n)
-		}
-	}
-}
-
-func (p *process) logged(text string) (n int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, line := range p.stderr {
-		if strings.Contains(line, text) {
-			n++
-		}
-	}
-	return n
-}
-
-func (p *process) signal(sig syscall.Signal) {
-	if err := p.cmd.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		p.t.Errorf("send %s: %v", sig, err)
-	}
-}
-
-// kill ends the process as a crash does.
-func (p *process) kill() {
-	p.signal(syscall.SIGKILL)
-	<-p.ended
+	return &process{Server: stacktest.StartServer(s.t, cmd), t: s.t}
 }
 
 // wait returns the exit status.
 func (p *process) wait(within time.Duration) int {
 	p.t.Helper()
 	select {
-	case <-p.ended:
-		return p.cmd.ProcessState.ExitCode()
+	case <-p.Ended():
+		return p.Wait().ExitCode()
 	case <-time.After(within):
-		p.t.Fatalf("%s has not ended within %s", strings.Join(p.cmd.Args[1:], " "), within)
+		p.t.Fatalf("%s has not ended within %s", p, within)
 		return -1
 	}
 }
@@ -203,13 +128,13 @@ func TestSlowKilledAgainAndAgain(t *testing.T) {
 			return nil
 		}
 		p := s.start(program, "run", "--mode", "act")
-		p.awaitLog(1, logHolding)
+		p.AwaitLog(1, logHolding)
 		if i%2 == 0 { // kill after the first batch, which is mid-work however slow the machine is
 			s.eventually(patience, moved)
 		} else {
 			time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
 		}
-		p.kill()
+		p.Kill()
 		s.exec(`UPDATE seckill.lease SET released_at = now()`) // or the next daemon would wait for the lease
 	}
 	last := s.start(program, "run", "--mode", "act")
@@ -240,7 +165,7 @@ func TestSlowStoppedInTheMiddle(t *testing.T) {
 	for range stops {
 		s.wave(byKind, 1)
 		p := s.start(program, "run", "--mode", "act")
-		p.awaitLog(1, logHolding)
+		p.AwaitLog(1, logHolding)
 		time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
 		began := time.Now()
 		p.ends()
@@ -281,31 +206,31 @@ func TestSlowStandbyTakesOver(t *testing.T) {
 	byKind := map[string][]string{}
 	interrupted := 0
 	first := s.start(program, "run", "--mode", "act")
-	first.awaitLog(1, logHolding)
+	first.AwaitLog(1, logHolding)
 	for round := range rounds {
 		killed := round%2 == 1
 		second := s.start(program, "run", "--mode", "act")
-		second.awaitLog(1, "standing by")
+		second.AwaitLog(1, "standing by")
 		s.wave(byKind, 3)
 		time.Sleep(time.Duration(random.IntN(150)) * time.Millisecond)
 		if killed {
-			first.kill()
+			first.Kill()
 		} else {
-			first.signal(syscall.SIGSTOP)
+			first.Signal(syscall.SIGSTOP)
 		}
 		if s.settled() != nil {
 			interrupted++
 		}
 		if !killed {
-			second.awaitLog(1, logSilent)
+			second.AwaitLog(1, logSilent)
 		}
-		second.awaitLog(1, logHolding)
+		second.AwaitLog(1, logHolding)
 		time.Sleep(time.Duration(random.IntN(500)) * time.Millisecond)
 		if !killed {
-			first.signal(syscall.SIGCONT)
-			first.awaitLog(1, logLost)
+			first.Signal(syscall.SIGCONT)
+			first.AwaitLog(1, logLost)
 			first.ends()
-			if first.logged(logHolding) > 1 {
+			if first.Logged(logHolding) > 1 {
 				t.Error("the first daemon got the lease again while the second one had it")
 			}
 		}
@@ -320,7 +245,7 @@ func TestSlowStandbyTakesOver(t *testing.T) {
 // ends stops the program as a service manager does.
 func (p *process) ends() {
 	p.t.Helper()
-	p.signal(syscall.SIGTERM)
+	p.Signal(syscall.SIGTERM)
 	if status := p.wait(patience); status != 0 {
 		p.t.Errorf("exit status %d after SIGTERM", status)
 	}
@@ -343,19 +268,19 @@ func TestSlowSecondSignal(t *testing.T) {
 	s.config.Postgres.URL = withHost(t, direct, wire.Addr())
 	program := stacktest.Program(t)
 	p := s.start(program, "run", "--mode", "act")
-	p.awaitLog(1, logHolding)
+	p.AwaitLog(1, logHolding)
 	wire.Set(faultproxy.Faults{Stall: true})
-	p.signal(syscall.SIGTERM)
+	p.Signal(syscall.SIGTERM)
 	for ended := false; !ended; {
 		select {
-		case <-p.ended:
+		case <-p.Ended():
 			ended = true
 		case <-time.After(100 * time.Millisecond): // the first signal may not have been handled yet
-			p.signal(syscall.SIGTERM)
+			p.Signal(syscall.SIGTERM)
 		}
 	}
-	if status, _ := p.cmd.ProcessState.Sys().(syscall.WaitStatus); !status.Signaled() || status.Signal() != syscall.SIGTERM {
-		t.Errorf("the daemon ended with %v, want by the second signal", p.cmd.ProcessState)
+	if status, _ := p.Wait().Sys().(syscall.WaitStatus); !status.Signaled() || status.Signal() != syscall.SIGTERM {
+		t.Errorf("the daemon ended with %v, want by the second signal", p.Wait())
 	}
 	s.keepsGuarantees()
 	s.config.Postgres.URL = direct

@@ -18,6 +18,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -220,10 +221,7 @@ func (s *sale) follow(host string) {
 	}
 	u.Host = host
 	s.db.Close()
-	if s.db, err = pgxpool.New(s.t.Context(), u.String()); err != nil {
-		s.t.Fatal(err)
-	}
-	s.t.Cleanup(s.db.Close)
+	s.db = saletest.Pool(s.t, u.String())
 	s.operatorStore = s.store(u.String())
 }
 

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
@@ -23,11 +21,7 @@ func (s *sale) inNewDatabase() *sale {
 	s.t.Helper()
 	moved, url := *s, stacktest.Database(s.t, s.stack)
 	moved.config.Postgres.URL, moved.operatorStore = stacktest.LoginURL(s.t, s.stack, url, "seckill_daemon"), nil
-	var err error
-	if moved.db, err = pgxpool.New(s.t.Context(), url); err != nil {
-		s.t.Fatal(err)
-	}
-	s.t.Cleanup(moved.db.Close)
+	moved.db = saletest.Pool(s.t, url)
 	saletest.Register(s.t, url, s.scope, s.units)
 	saletest.Stock(s.t, moved.db, s.scope, s.units)
 	return &moved

@@ -15,6 +15,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
@@ -26,12 +27,7 @@ var errFenced = errors.New("fenced or rejected")
 func (s *sale) consumer() *pgxpool.Pool {
 	s.t.Helper()
 	url := stacktest.LoginURL(s.t, s.stack, s.db.Config().ConnString(), "seckill_consumer")
-	pool, err := pgxpool.New(s.t.Context(), url)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.t.Cleanup(pool.Close)
-	return pool
+	return saletest.Pool(s.t, url)
 }
 
 const insertOrder = `

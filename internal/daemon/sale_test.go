@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
@@ -51,49 +50,41 @@ type sale struct {
 // newSale prepares a sale of 1,000 units on the stack.
 func newSale(t *testing.T, stack *devstack.Stack, change ...func(*config.Config)) *sale {
 	t.Helper()
-	s := &sale{t: t, stack: stack, scope: stacktest.Scope(t), units: units}
-	url := stacktest.Database(t, stack)
-	topic, group := stacktest.Topic(t, stack, 2)
-	c := config.Default()
-	c.Mode = config.ModeAct
-	c.Redis.Addrs = []string{stack.Redis().Addr()}
-	c.Postgres.URL = stacktest.LoginURL(t, stack, url, "seckill_daemon")
-	c.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
-	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = topic, group
+
+	base := saletest.NewShop(t, stack, "seckill_daemon")
+	base.CreateTopic(2)
+	base.Configure(workersOnly)
+	base.Config.RocketMQ.DialTimeout = stacktest.Patience // on every stack: all senders of a process must agree on it
+	if stack.Shared() {
+		base.Configure(unhurried)
+	}
+
+	base.Configure(change...)
+	if stack.Shared() { // a Redis that is restarted forgets its users
+		limitPermissions(t, &base.Config)
+	}
+
+	s := &sale{t: t, stack: stack, scope: stacktest.Scope(t), units: units, config: base.Config, db: base.DB}
+	s.redis, s.runner = base.RedisClient()
+	saletest.Open(t, base.URL, s.db, s.runner, s.scope, s.units)
+	s.trustTopic()
+
+	return s
+}
+
+// workersOnly shortens the workers' waits, and turns reconciliation off, so that its repairs do not hide what they do.
+func workersOnly(c *config.Config) {
 	c.Scanner.SendGrace = 100 * time.Millisecond
 	c.Fencer.Settle = 100 * time.Millisecond
 	c.Fencer.Recheck = 100 * time.Millisecond
-	c.Fencer.BackoffMin, c.Fencer.BackoffMax = 50*time.Millisecond, 200*time.Millisecond
+	c.Fencer.BackoffMin = 50 * time.Millisecond
+	c.Fencer.BackoffMax = 200 * time.Millisecond
 	c.Fencer.MaxRelease.Min = 1000
-	c.Admin.Listen = "127.0.0.1:0"
-	// Reconciliation is off, so that its repairs do not hide what the workers do.
-	c.Reconcile.Quick, c.Reconcile.Deep, c.Reconcile.Repair = "", "", config.RepairOff
-	c.Reconcile.Settle = 50 * time.Millisecond
-	c.RocketMQ.DialTimeout = stacktest.Patience // on every stack: all senders of a process must agree on it
-	redisLimit := 5 * time.Second
-	if stack.Shared() {
-		unhurried(&c)
-		redisLimit = stacktest.Patience
-	}
-	for _, f := range change {
-		f(&c)
-	}
-	if stack.Shared() { // a Redis that is restarted forgets its users
-		limitPermissions(t, &c)
-	}
-	s.config = c
 
-	s.redis = redis.NewUniversalClient(lua.ClientOptions(&redis.UniversalOptions{Addrs: c.Redis.Addrs, DialTimeout: redisLimit, ReadTimeout: redisLimit}))
-	t.Cleanup(func() { _ = s.redis.Close() })
-	s.runner = saletest.Scripts(t, s.redis)
-	var err error
-	if s.db, err = pgxpool.New(t.Context(), url); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(s.db.Close)
-	saletest.Open(t, url, s.db, s.runner, s.scope, s.units)
-	s.trustTopic()
-	return s
+	c.Reconcile.Quick = ""
+	c.Reconcile.Deep = ""
+	c.Reconcile.Repair = config.RepairOff
+	c.Reconcile.Settle = 50 * time.Millisecond
 }
 
 // trustTopic records that the gateway's messages were once found on the topic. Most tests stage reservations without
@@ -191,11 +182,7 @@ func (s *sale) walking(statuses []reservation.Status) []saletest.Step {
 
 func (s *sale) hash(id string) map[string]string {
 	s.t.Helper()
-	h, err := s.redis.HGetAll(s.t.Context(), s.scope.ReservationKey(id)).Result()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return h
+	return saletest.Hash(s.t, s.redis, s.scope, id)
 }
 
 // forget deletes a reservation's hash and its index members.
@@ -231,18 +218,10 @@ func (s *sale) mustOrder(id string) {
 // claim is the outcome of the reservation's claim, or "".
 func (s *sale) claim(id string) reservation.Outcome {
 	s.t.Helper()
-	var outcome reservation.Outcome
-	err := s.db.QueryRow(s.t.Context(), `SELECT outcome FROM seckill.reservation_claim WHERE reservation_id = $1`, id).Scan(&outcome)
-	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-		s.t.Fatal(err)
-	}
-	return outcome
+	return saletest.Claim(s.t, s.db, id)
 }
 
-func fencedOff(err error) bool {
-	var pe *pgconn.PgError
-	return errors.As(err, &pe) && pe.Code == "SK001"
-}
+func fencedOff(err error) bool { return saletest.SQLState(err) == "SK001" }
 
 // stock is initial, available, reserved and released_total.
 func (s *sale) stock() [4]int64 {
