@@ -2,7 +2,6 @@ package approval_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
@@ -48,33 +46,18 @@ func newShop(t *testing.T, change ...func(*config.Config)) *shop {
 
 func newShopIn(t *testing.T, scope reservation.Scope, change ...func(*config.Config)) *shop {
 	t.Helper()
-	stack := stacktest.Shared(t)
-	s := &shop{t: t, scope: scope}
-	url := stacktest.Database(t, stack)
-	c := config.Default()
-	c.Mode = config.ModeAct
-	c.Redis.Addrs = []string{stack.Redis().Addr()}
-	c.Postgres.URL = stacktest.LoginURL(t, stack, url, "seckill_operator")
-	c.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
-	c.Redis.DialTimeout, c.Redis.CommandTimeout = stacktest.Patience, stacktest.Patience
-	c.Postgres.ConnectTimeout, c.Postgres.StatementTimeout = stacktest.Patience, stacktest.Patience
-	c.Fencer.Settle = time.Millisecond
-	c.Reconcile.Settle = time.Millisecond
-	c.Admin.Listen = "127.0.0.1:0"
-	for _, f := range change {
-		f(&c)
-	}
-	s.config = c
-	s.redis = stacktest.RedisTarget{Addrs: c.Redis.Addrs}.Client(t)
-	s.runner = saletest.Scripts(t, s.redis)
-	var err error
-	if s.db, err = pgxpool.New(t.Context(), url); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(s.db.Close)
+
+	base := saletest.NewShop(t, stacktest.Shared(t), "seckill_operator")
+	base.Config.Fencer.Settle = time.Millisecond
+	base.Config.Reconcile.Settle = time.Millisecond
+	base.Configure(change...)
+
+	s := &shop{t: t, scope: scope, config: base.Config, db: base.DB}
+	s.redis, s.runner = base.RedisClient()
 	s.daemon = s.open()
 	s.approver = s.daemon.Approver()
-	saletest.Open(t, url, s.db, s.runner, s.scope, units)
+	saletest.Open(t, base.URL, s.db, s.runner, s.scope, units)
+
 	return s
 }
 
@@ -119,12 +102,7 @@ func (s *shop) purchase(n int) saletest.Purchase {
 // had lost it.
 func (s *shop) release(id string) {
 	s.t.Helper()
-	b := s.runner.Batch()
-	r := b.Compensate(s.scope, lua.CompensateArgs{ReservationID: id, UserID: s.hash(id)["user_id"], Reason: "test"})
-	s.run(b)
-	if reply, err := r.Get(); err != nil || reply.Code != lua.CompensateReleased {
-		s.t.Fatalf("compensate %s: %+v, %v", id, reply, err)
-	}
+	saletest.Take(s.t, s.runner, id, saletest.Releasing(s.scope, s.hash(id)["user_id"]))
 }
 
 // orphan deletes the hash of a reservation and returns what was in it.
@@ -139,11 +117,7 @@ func (s *shop) orphan(id string) map[string]string {
 
 func (s *shop) hash(id string) map[string]string {
 	s.t.Helper()
-	h, err := s.redis.HGetAll(s.t.Context(), s.scope.ReservationKey(id)).Result()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return h
+	return saletest.Hash(s.t, s.redis, s.scope, id)
 }
 
 func (s *shop) wantStatus(id string, want reservation.Status) {
@@ -169,12 +143,7 @@ func (s *shop) mustOrder(id string) {
 
 func (s *shop) claim(id string) reservation.Outcome {
 	s.t.Helper()
-	var outcome reservation.Outcome
-	err := s.db.QueryRow(s.t.Context(), `SELECT outcome FROM seckill.reservation_claim WHERE reservation_id = $1`, id).Scan(&outcome)
-	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
-		s.t.Fatal(err)
-	}
-	return outcome
+	return saletest.Claim(s.t, s.db, id)
 }
 
 // stock is available, reserved and released_total.
