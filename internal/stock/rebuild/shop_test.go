@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stock/rebuild"
@@ -47,32 +48,26 @@ type shop struct {
 
 func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 	t.Helper()
-	stack := stacktest.Shared(t)
-	url := stacktest.Database(t, stack)
-	c := config.Default()
-	saletest.Patient(&c)
-	c.Mode = config.ModeAct
-	c.Redis.Addrs = []string{stacktest.EmptyRedis(t)}
-	c.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
-	c.Postgres.URL = stacktest.LoginURL(t, stack, url, "seckill_daemon", "seckill_operator")
-	c.Fencer.Settle, c.Reconcile.Settle = time.Millisecond, time.Millisecond
-	for _, change := range changes {
-		change(&c)
-	}
-	s := &shop{t: t, ctx: t.Context(), activity: stacktest.Scope(t).ActivityID, backlog: func() worker.Group { return worker.Group{} }}
-	s.redis = stacktest.RedisTarget{Addrs: c.Redis.Addrs}.Client(t)
-	s.scripts = saletest.Scripts(t, s.redis)
+
+	base := saletest.NewShop(t, stacktest.Shared(t), "seckill_daemon", "seckill_operator")
+	base.Config.Redis.Addrs = []string{stacktest.EmptyRedis(t)}
+	base.Config.Fencer.Settle = time.Millisecond
+	base.Config.Reconcile.Settle = time.Millisecond
+	base.Configure(changes...)
+
+	s := &shop{t: t, ctx: t.Context(), activity: stacktest.Scope(t).ActivityID, db: base.DB, backlog: func() worker.Group { return worker.Group{} }}
+	s.redis, s.scripts = base.RedisClient()
+
 	var err error
-	s.db, err = pgxpool.New(s.ctx, url)
-	s.must(err)
-	t.Cleanup(s.db.Close)
-	s.daemon, err = daemon.Open(s.ctx, daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
+	s.daemon, err = daemon.Open(s.ctx, daemon.Options{Config: base.Config, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
 	s.must(err)
 	t.Cleanup(func() { s.daemon.Close(context.WithoutCancel(s.ctx)) })
+
 	s.Rebuilder = s.daemon.Approver().Rebuilder()
 	s.SetConsumers(s)
 	s.Services = s.daemon.Services
 	s.sales = s.Sales
+
 	return s
 }
 
@@ -87,15 +82,12 @@ func (s *shop) must(err error) {
 
 func (s *shop) exec(sql string, args ...any) {
 	s.t.Helper()
-	_, err := s.db.Exec(s.ctx, sql, args...)
-	s.must(err)
+	saletest.Exec(s.t, s.db, sql, args...)
 }
 
 func (s *shop) wantRows(want int, from string) {
 	s.t.Helper()
-	var n int
-	s.must(s.db.QueryRow(s.ctx, `SELECT count(*) FROM `+from).Scan(&n))
-	if n != want {
+	if n := saletest.Value[int](s.t, s.db, `SELECT count(*) FROM `+from); n != want {
 		s.t.Errorf("%d rows in %s, want %d", n, from, want)
 	}
 }
@@ -109,10 +101,8 @@ func (s *shop) create(sku string, buckets int64) []reservation.Scope {
 
 func (s *shop) createVersion(sku string, version, buckets int64) []reservation.Scope {
 	s.t.Helper()
-	spec := sales.Spec{
-		ActivityID: s.activity, SKUID: sku, Version: version, Total: 10 * buckets, Buckets: buckets,
-		StartsAt: time.Now().Add(-time.Minute), EndsAt: time.Now().Add(time.Hour), Retention: 24 * time.Hour,
-	}
+	spec := servicetest.Spec(reservation.VersionID{ActivityID: s.activity, SKUID: sku, Version: version}, 10*buckets, buckets)
+	spec.Retention = 24 * time.Hour
 	s.must(s.sales.CreateAll(s.ctx, []sales.Spec{spec}, "test", nil))
 	return spec.Scopes()
 }
