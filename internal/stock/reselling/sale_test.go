@@ -55,19 +55,18 @@ func newSale(t *testing.T, buyers ...string) *sale {
 func newShop(t *testing.T) *sale {
 	t.Helper()
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	store, clients := saletest.Store(t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
-	s := &sale{t: t, scope: stacktest.Scope(t), url: stacktest.Database(t, stack), keys: clients.Reading, redis: store, settings: config.Default()}
+
+	base := saletest.NewShop(t, stacktest.Shared(t), "seckill_daemon")
+	store, clients := base.RedisStore()
+
+	s := &sale{
+		t: t, scope: stacktest.Scope(t), url: base.URL, db: base.DB,
+		keys: clients.Reading, redis: store, postgres: base.PostgresStore(), settings: config.Default(),
+	}
 	s.keys.AddHook(stacktest.AroundPipelines(s.around))
-	var err error
-	s.postgres, err = pgstore.Open(t.Context(), saletest.Postgres(stacktest.LoginURL(t, stack, s.url, "seckill_daemon")))
-	s.must(err)
-	t.Cleanup(s.postgres.Close)
-	s.db, err = pgxpool.New(t.Context(), s.url)
-	s.must(err)
-	t.Cleanup(s.db.Close)
 	s.settings.Returns.Grace = time.Millisecond
 	s.job = s.reseller()
+
 	return s
 }
 
@@ -130,7 +129,7 @@ func (s *sale) reserve(scope reservation.Scope, id, user string) lua.ReserveRepl
 	s.t.Helper()
 	var result *lua.Result[lua.ReserveReply]
 	s.redis.Change(s.t.Context(), func(b *lua.Batch) {
-		result = b.Reserve(scope, lua.ReserveArgs{RequestID: id, ReservationID: id, UserID: user, TTLMS: 900_000, SchemaVersion: 1, MessageID: reservation.MessageID(id)})
+		result = b.Reserve(scope, saletest.Purchase{ID: id, UserID: user, RequestID: id}.Args(15*time.Minute))
 	})
 	reply, err := result.Get()
 	s.must(err)

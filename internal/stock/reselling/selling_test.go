@@ -11,7 +11,6 @@ import (
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -62,10 +61,7 @@ func (s *sale) operator() *sales.Manager { return s.operatorServices().Sales }
 
 func (s *sale) operatorServices() *services.Services {
 	s.t.Helper()
-	store, err := pgstore.Open(s.t.Context(), saletest.Postgres(s.url))
-	s.must(err)
-	s.t.Cleanup(store.Close)
-	return servicetest.With(s.t, s.redis, store, services.Fixed(s.settings))
+	return servicetest.With(s.t, s.redis, saletest.PostgresStore(s.t, s.url), services.Fixed(s.settings))
 }
 
 // queue lets buyers take units, for which the shop makes no order.
