@@ -13,7 +13,6 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/transfer"
@@ -114,10 +113,7 @@ func (b bench) interrupted(s sales.Adjustment, changes int) transfer.Transfer {
 func (b bench) asDaemon() bench {
 	b.t.Helper()
 	url := stacktest.LoginURL(b.t, stacktest.Shared(b.t), b.owner.Config().ConnString(), "seckill_daemon")
-	store, err := pgstore.Open(b.t.Context(), saletest.Postgres(url))
-	b.succeeds(err)
-	b.t.Cleanup(store.Close)
-	b.Services = servicetest.New(b.t, b.Redis, store)
+	b.Services = servicetest.New(b.t, b.Redis, saletest.PostgresStore(b.t, url))
 	b.Manager = b.Sales
 	return b
 }

@@ -32,28 +32,21 @@ type bench struct {
 // newBench makes a manager with minimal permissions in PostgreSQL. It uses a Redis cluster, so buckets are on several nodes.
 func newBench(t *testing.T) bench {
 	t.Helper()
+
 	stack := stacktest.Shared(t)
-	database := stacktest.Database(t, stack)
-	owner, err := pgxpool.New(t.Context(), database)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(owner.Close)
-	url := stacktest.LoginURL(t, stack, database, "seckill_operator")
-	registry, err := pgstore.Open(t.Context(), saletest.Postgres(url))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(registry.Close)
-	store, clients := saletest.Store(t, saletest.Redis(stack.Cluster().Addrs()...), stacktest.Patience)
-	scope := stacktest.Scope(t)
-	now := time.Now()
+	base := saletest.NewShop(t, stack, "seckill_operator")
+	base.Config.Redis.Addrs = stack.Cluster().Addrs()
+
+	store, clients := base.RedisStore()
 	proofs := &proofHook{}
 	clients.Reading.AddHook(proofs)
-	svc := servicetest.New(t, store, registry)
+	svc := servicetest.New(t, store, base.PostgresStore())
+
+	scope := stacktest.Scope(t)
+	now := time.Now()
+
 	return bench{
-		proofs:  proofs,
-		Manager: svc.Sales, Services: svc, t: t, redis: clients.Reading, owner: owner,
+		Manager: svc.Sales, Services: svc, t: t, redis: clients.Reading, owner: base.DB, proofs: proofs,
 		spec: sales.Spec{
 			ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 7, Total: 1001, Buckets: 4,
 			StartsAt: now, EndsAt: now.Add(time.Hour), Retention: time.Hour,
