@@ -26,6 +26,7 @@ import (
 // that has a suffix such as "-2".
 type shop struct {
 	t       *testing.T
+	base    *saletest.Shop
 	scope   reservation.Scope
 	owner   string
 	db      *pgxpool.Pool
@@ -38,25 +39,20 @@ type shop struct {
 
 func newShop(t *testing.T, units ...int64) *shop {
 	t.Helper()
-	stack := stacktest.Shared(t)
-	s := &shop{t: t, scope: stacktest.Scope(t), owner: stacktest.Database(t, stack)}
-	var err error
-	s.db, err = pgxpool.New(t.Context(), s.owner)
-	s.must(err)
-	t.Cleanup(s.db.Close)
-	s.redis = stacktest.RedisTarget{Addrs: []string{stack.Redis().Addr()}}.Client(t)
-	s.scripts = saletest.Scripts(t, s.redis)
+
+	base := saletest.NewShop(t, stacktest.Shared(t))
+	s := &shop{t: t, base: base, scope: stacktest.Scope(t), owner: base.URL, db: base.DB}
+	s.redis, s.scripts = base.RedisClient()
+
 	saletest.Open(t, s.owner, s.db, s.scripts, s.scope, units...)
 	s.reader = s.readerAs("seckill_daemon")
+
 	return s
 }
 
 func (s *shop) readerAs(role string) *salereport.Reader {
-	stack := stacktest.Shared(s.t)
-	postgres, err := pgstore.Open(s.t.Context(), saletest.Postgres(stacktest.LoginURL(s.t, stack, s.owner, role)))
-	s.must(err)
-	s.t.Cleanup(postgres.Close)
-	store, _ := saletest.Store(s.t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
+	postgres := saletest.PostgresStore(s.t, s.base.Login(role))
+	store, _ := s.base.RedisStore()
 	c := config.Default()
 	c.Reconcile.Settle = time.Millisecond
 	return servicetest.With(s.t, store, postgres, services.Fixed(c)).NewSaleReports()
@@ -115,9 +111,7 @@ func (s *shop) mark(id string, status reservation.Status, errorCode string) {
 // queue asks for a unit. Each reservation is a millisecond younger than the one before.
 func (s *shop) queue(id string) {
 	s.run(func(b *lua.Batch) {
-		b.Reserve(s.scope, lua.ReserveArgs{
-			RequestID: id, ReservationID: id, UserID: userOf(id), TTLMS: 900_000, SchemaVersion: 1, MessageID: reservation.MessageID(id),
-		})
+		b.Reserve(s.scope, saletest.Purchase{ID: id, UserID: userOf(id), RequestID: id}.Args(15*time.Minute))
 	})
 	s.mark(id, reservation.StatusEnqueued, "")
 	for at := s.redis.Time(s.t.Context()).Val().UnixMilli(); s.redis.Time(s.t.Context()).Val().UnixMilli() == at; {
