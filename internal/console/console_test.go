@@ -34,7 +34,6 @@ import (
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
-	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -59,12 +58,6 @@ func asOperator(t *testing.T) func(*config.Config) {
 	}
 }
 
-// patient raises all time limits and the lease's TTL. These tests check the content of pages, not their speed.
-func patient(c *config.Config) {
-	saletest.Patient(c)
-	c.Lease.TTL, c.Admin.CheckTimeout = time.Hour, stacktest.Patience
-}
-
 func hashed(token string) string {
 	sum := sha256.Sum256([]byte(token))
 	return hex.EncodeToString(sum[:])
@@ -87,51 +80,47 @@ type shop struct {
 // newShop makes a shop on the shared services, and applies the changes to its settings.
 func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 	t.Helper()
-	stack := stacktest.Shared(t)
-	database := stacktest.Database(t, stack)
-	topic, group := stacktest.Topic(t, stack, 2)
-	c := config.Default()
-	c.Mode = config.ModeAct
-	c.Redis.Addrs = []string{stack.Redis().Addr()}
-	c.Postgres.URL = stacktest.LoginURL(t, stack, database, "seckill_daemon")
-	c.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
-	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = topic, group
-	c.Scanner.SendGrace, c.Fencer.Settle, c.Reconcile.Settle = time.Millisecond, time.Millisecond, time.Millisecond
-	c.Admin.ReadTokenSHA256, c.Admin.ChangeTokenSHA256 = hashed(readToken), hashed(changeToken)
-	patient(&c)
-	for _, change := range changes {
-		change(&c)
-	}
-	if err := c.Validate(); err != nil {
+
+	base := saletest.NewShop(t, stacktest.Shared(t), "seckill_daemon")
+	base.CreateTopic(2)
+	base.Configure(consoleSettings)
+	base.Configure(changes...)
+	if err := base.Config.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	s := &shop{t: t}
-	var err error
-	if s.db, err = pgxpool.New(t.Context(), database); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(s.db.Close)
-	s.redis = redis.NewUniversalClient(lua.ClientOptions(&redis.UniversalOptions{Addrs: c.Redis.Addrs, DialTimeout: stacktest.Patience, ReadTimeout: stacktest.Patience}))
-	t.Cleanup(func() { _ = s.redis.Close() })
-	s.daemon, err = daemon.Open(t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
+
+	d, err := daemon.Open(t.Context(), daemon.Options{Config: base.Config, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { s.daemon.Close(context.WithoutCancel(t.Context())) })
-	s.operator = stacktest.LoginURL(t, stack, database, "seckill_operator")
+	t.Cleanup(func() { d.Close(context.WithoutCancel(t.Context())) })
+
+	s := &shop{t: t, daemon: d, db: base.DB, operator: base.Login("seckill_operator")}
+	s.redis, _ = base.RedisClient()
 	s.spec = s.sell(stacktest.Scope(t), 7, 200, 2)
-	s.serve(c)
+	s.serve(base.Config)
+
 	return s
+}
+
+func consoleSettings(c *config.Config) {
+	c.Admin.ReadTokenSHA256 = hashed(readToken)
+	c.Admin.ChangeTokenSHA256 = hashed(changeToken)
+
+	c.Scanner.SendGrace = time.Millisecond
+	c.Fencer.Settle = time.Millisecond
+	c.Reconcile.Settle = time.Millisecond
+
+	// These tests check the content of pages, not their speed.
+	c.Lease.TTL = time.Hour
+	c.Admin.CheckTimeout = stacktest.Patience
 }
 
 // sell puts a SKU on sale as an operator does.
 func (s *shop) sell(scope reservation.Scope, version, total, buckets int64) sales.Spec {
 	s.t.Helper()
-	now := time.Now()
-	spec := sales.Spec{
-		ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: version, Total: total, Buckets: buckets,
-		StartsAt: now.Add(-time.Minute), EndsAt: now.Add(time.Hour), Retention: sales.DefaultRetention,
-	}
+	scope.Version = version
+	spec := servicetest.Spec(scope.VersionID(), total, buckets)
 	s.operate(func(m *sales.Manager) error { return m.CreateAll(s.t.Context(), []sales.Spec{spec}, "test", nil) })
 	return spec
 }
@@ -139,10 +128,7 @@ func (s *shop) sell(scope reservation.Scope, version, total, buckets int64) sale
 // operate runs one command with an operator's login.
 func (s *shop) operate(command func(*sales.Manager) error) {
 	s.t.Helper()
-	registry, err := pgstore.Open(s.t.Context(), saletest.Postgres(s.operator))
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	registry := saletest.PostgresStore(s.t, s.operator)
 	defer registry.Close()
 	if err := command(servicetest.New(s.t, s.daemon.Redis, registry).Sales); err != nil {
 		s.t.Fatal(err)
@@ -360,22 +346,14 @@ func versionPath(of reservation.Scope) string {
 // audited reports whether the audit trail has the action under the actor's name.
 func (s *shop) audited(action, actor string) bool {
 	s.t.Helper()
-	var n int
-	if err := s.db.QueryRow(s.t.Context(), `SELECT count(*) FROM seckill.audit_log WHERE action = $1 AND actor = $2`, action, actor).Scan(&n); err != nil {
-		s.t.Fatal(err)
-	}
-	return n > 0
+	return saletest.Value[bool](s.t, s.db, `SELECT count(*) > 0 FROM seckill.audit_log WHERE action = $1 AND actor = $2`, action, actor)
 }
 
 // buy creates the order of a reservation, as the consumer does.
 func (s *shop) buy(t *testing.T, user, id string) {
 	t.Helper()
-	if _, err := s.db.Exec(t.Context(), `
-		WITH created AS (
-			INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
-			VALUES ('o-' || $1, $1, 'q-' || $2, $3, $4, $5, $6, $2) RETURNING 1)
-		UPDATE shop.stock SET sold = sold + 1 FROM created WHERE activity_id = $3 AND sku_id = $4 AND activity_version = $5`,
-		id, user, s.spec.ActivityID, s.spec.SKUID, s.spec.Version, s.scopeOf(user).Bucket); err != nil {
+	purchase := saletest.Purchase{Scope: s.scopeOf(user), ID: id, UserID: user, RequestID: "q-" + user}
+	if err := purchase.Sell(t.Context(), s.db); err != nil {
 		t.Fatal(err)
 	}
 }
