@@ -5,7 +5,6 @@ package scale_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -14,13 +13,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/daemon/consumerwatch"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
-	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -49,22 +45,10 @@ func TestAHealthyCampaignsRejectionsShareTheirQueries(t *testing.T) {
 
 // detector judges the shop's consumer with the stores that count their round trips.
 func (s *shop) detector() *consumerwatch.Detector {
-	t := s.t
-	t.Helper()
+	s.t.Helper()
 
-	stack := stacktest.Shared(t)
-	c := config.Default()
-	c.Redis.Addrs = []string{stack.Redis().Addr()}
-	c.Postgres.URL = s.url
-	c.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
-	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = stacktest.Topic(t, stack, 1)
-	saletest.Patient(&c)
-
-	d, err := daemon.Open(t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
-	s.must(err)
-	t.Cleanup(func() { d.Close(context.WithoutCancel(t.Context())) })
-
-	registry, _ := d.ForWorkers()
+	s.base.CreateTopic(1)
+	registry, _ := s.openDaemon(config.ModeObserve).ForWorkers()
 
 	return &consumerwatch.Detector{Redis: s.redis, Postgres: s.postgres, Scopes: registry}
 }
@@ -104,9 +88,7 @@ func TestOrdersAreSearchedOnlyIfTheyCanChangeTheVerdict(t *testing.T) {
 
 	var searches orderSearches
 
-	traced, err := pgstore.Open(t.Context(), saletest.Postgres(s.url), func(c *pgx.ConnConfig) { c.Tracer = &searches })
-	s.must(err)
-	t.Cleanup(traced.Close)
+	traced := saletest.PostgresStore(t, s.base.URL, func(c *pgx.ConnConfig) { c.Tracer = &searches })
 
 	detector := s.detector()
 	detector.Postgres = traced

@@ -5,6 +5,7 @@ package scale_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
@@ -19,7 +21,7 @@ import (
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -29,11 +31,11 @@ func TestMain(m *testing.M) { stacktest.RunWithoutLeaks(m) }
 type shop struct {
 	t        *testing.T
 	activity string
-	url      string
+	base     *saletest.Shop
 	redis    *redisstore.Store
 	writing  redis.UniversalClient // the pool of redis that changes data
 	postgres *pgstore.Store
-	db       *pgx.Conn // as the superuser
+	db       *pgx.Conn // the test's only session, as the superuser
 	trips    trips
 	skus     int
 }
@@ -41,30 +43,40 @@ type shop struct {
 func newShop(t *testing.T) *shop {
 	t.Helper()
 	t.Parallel()
-	stack := stacktest.Shared(t)
-	s := &shop{t: t, activity: stacktest.Scope(t).ActivityID, url: stacktest.Database(t, stack)}
-	var clients *redisstore.Clients
-	s.redis, clients = saletest.Store(t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
+
+	base := saletest.NewShop(t, stacktest.Shared(t))
+	store, clients := base.RedisStore()
+	s := &shop{t: t, activity: stacktest.Scope(t).ActivityID, base: base, redis: store, writing: clients.Mutating, db: saletest.Connect(t, base.URL)}
+	s.postgres = s.open(0)
+
 	clients.Limit(redisstore.NewLimiter(100)) // it cuts long pipelines into several round trips, and never waits
 	clients.Reading.AddHook(&s.trips)
 	clients.Mutating.AddHook(&s.trips)
-	s.writing = clients.Mutating
-	s.postgres = s.open(0)
-	var err error
-	s.db, err = pgx.Connect(t.Context(), s.url)
-	s.must(err)
-	t.Cleanup(func() { _ = s.db.Close(context.WithoutCancel(t.Context())) })
+
 	return s
 }
 
 func (s *shop) open(conns int) *pgstore.Store {
 	s.t.Helper()
-	settings := saletest.Postgres(s.url)
+	settings := saletest.Postgres(s.base.URL)
 	settings.MaxConns = conns
 	store, err := pgstore.Open(s.t.Context(), settings, func(c *pgx.ConnConfig) { c.Tracer = &s.trips })
 	s.must(err)
 	s.t.Cleanup(store.Close)
 	return store
+}
+
+func (s *shop) openDaemon(mode string) *daemon.Daemon {
+	s.t.Helper()
+
+	c := s.base.Config
+	c.Mode = mode
+
+	d, err := daemon.Open(s.t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
+	s.must(err)
+	s.t.Cleanup(func() { d.Close(context.WithoutCancel(s.t.Context())) })
+
+	return d
 }
 
 func (s *shop) must(err error) {
@@ -76,8 +88,7 @@ func (s *shop) must(err error) {
 
 func (s *shop) exec(sql string, args ...any) {
 	s.t.Helper()
-	_, err := s.db.Exec(s.t.Context(), sql, args...)
-	s.must(err)
+	saletest.Exec(s.t, s.db, sql, args...)
 }
 
 // create opens n more SKUs, as `scope create --file` does.
@@ -85,10 +96,8 @@ func (s *shop) create(n int, version int64) (scopes []reservation.Scope) {
 	s.t.Helper()
 	specs := make([]sales.Spec, n)
 	for i := range specs {
-		specs[i] = sales.Spec{
-			ActivityID: s.activity, SKUID: fmt.Sprint("s", s.skus+i), Version: version, Total: 1000, Buckets: 1,
-			StartsAt: time.Now().Add(-time.Minute), EndsAt: time.Now().Add(time.Hour), Retention: sales.DefaultRetention, StartsRelative: true,
-		}
+		specs[i] = servicetest.Spec(reservation.VersionID{ActivityID: s.activity, SKUID: fmt.Sprint("s", s.skus+i), Version: version}, 1000, 1)
+		specs[i].StartsRelative = true
 		scopes = append(scopes, specs[i].Scopes()...)
 	}
 	s.skus += n
@@ -103,23 +112,17 @@ func (s *shop) create(n int, version int64) (scopes []reservation.Scope) {
 // their orders.
 func (s *shop) reserve(scopes []reservation.Scope, name string, n int, path ...reservation.Status) {
 	s.t.Helper()
-	batch := s.redis.Writer().Batch()
+	pipeline := saletest.NewPipeline(s.redis.Writer())
 	var skus, ids []string
 	for _, scope := range scopes {
 		for i := range n {
 			id := fmt.Sprint(name, "-", scope.SKUID, "-", i)
 			skus, ids = append(skus, scope.SKUID), append(ids, id)
-			batch.Reserve(scope, lua.ReserveArgs{RequestID: id, ReservationID: id, UserID: id, TTLMS: 900_000, SchemaVersion: 1, MessageID: reservation.MessageID(id)})
-			for _, status := range path {
-				args := lua.TransitionArgs{ReservationID: id, Target: status}
-				if status == reservation.StatusOrderCreated {
-					args.OrderID = id
-				}
-				batch.Transition(scope, args)
-			}
+			pipeline.Add(id, saletest.Purchase{Scope: scope, ID: id, UserID: id, RequestID: id}.Reserving(15*time.Minute))
+			pipeline.Add(id, saletest.WalkingWithOrder(scope, id, path...)...)
 		}
 	}
-	s.must(batch.Run(s.t.Context()))
+	s.must(pipeline.Run(s.t.Context()))
 	if len(path) > 0 && path[len(path)-1] == reservation.StatusOrderCreated {
 		s.order(scopes[0].Version, skus, ids, "PAID")
 		s.exec(`UPDATE shop.stock SET sold = sold + $2 WHERE sku_id = ANY ($1)`, skus, n)

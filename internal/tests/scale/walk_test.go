@@ -4,7 +4,6 @@ package scale_test
 
 import (
 	"context"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -13,9 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
-	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -24,15 +21,9 @@ func TestTheWalkSharesItsRoundTrips(t *testing.T) {
 	s := newShop(t)
 	const n = 300
 	scopes := s.create(n, 1)
-	stack, c := stacktest.Shared(t), config.Default()
-	c.Mode, c.Redis.Addrs, c.Postgres.URL = config.ModeAct, []string{stack.Redis().Addr()}, s.url
-	c.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
-	c.Fencer.FirstLook = time.Nanosecond
-	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = stacktest.Topic(t, stack, 1)
-	saletest.Patient(&c)
-	d, err := daemon.Open(t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
-	s.must(err)
-	t.Cleanup(func() { d.Close(context.WithoutCancel(t.Context())) })
+	s.base.CreateTopic(1)
+	s.base.Config.Fencer.FirstLook = time.Nanosecond
+	d := s.openDaemon(config.ModeAct)
 	d.RedisClients().Reading.AddHook(&s.trips)
 	d.RedisClients().Mutating.AddHook(&s.trips)
 	check := func(ordered int) func() {
@@ -53,11 +44,7 @@ func TestTheWalkSharesItsRoundTrips(t *testing.T) {
 	}
 	s.order(1, skus, ids, "PAID")
 
-	observing := c
-	observing.Mode = config.ModeObserve
-	observer, err := daemon.Open(t.Context(), daemon.Options{Config: observing, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
-	s.must(err)
-	t.Cleanup(func() { observer.Close(context.WithoutCancel(t.Context())) })
+	observer := s.openDaemon(config.ModeObserve)
 	hashes := 0
 	observer.RedisClients().Reading.AddHook(stacktest.AroundPipelines(func(_ context.Context, cmds []redis.Cmder, send func() error) error {
 		for _, cmd := range cmds {
