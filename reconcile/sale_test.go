@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
@@ -46,27 +45,22 @@ const initial = 1000 // units of each bucket
 // stack's PostgreSQL.
 func newSale(tb testing.TB, stack *devstack.Stack, redisAddrs []string, buckets int64) *sale {
 	tb.Helper()
-	stocks, clients := saletest.Store(tb, saletest.Redis(redisAddrs...), stacktest.Patience)
-	s := &sale{t: tb, stocks: stocks, redis: clients.Reading, writes: clients.Mutating}
-	url := stacktest.Database(tb, stack)
-	var err error
-	s.orders, err = pgstore.Open(tb.Context(), saletest.Postgres(stacktest.LoginURL(tb, stack, url, "seckill_daemon")))
-	if err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(s.orders.Close)
-	if s.db, err = pgxpool.New(tb.Context(), url); err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(s.db.Close)
+
+	base := saletest.NewShop(tb, stack, "seckill_daemon")
+	base.Config.Redis.Addrs = redisAddrs
+	stocks, clients := base.RedisStore()
+	s := &sale{t: tb, stocks: stocks, redis: clients.Reading, writes: clients.Mutating, orders: base.PostgresStore(), db: base.DB}
+
 	scope := stacktest.Scope(tb)
 	for scope.Bucket = range buckets {
 		s.scopes = append(s.scopes, scope)
 	}
+
 	each := slices.Repeat([]int64{initial}, int(buckets))
-	saletest.Register(tb, url, s.scopes[0], each...)
+	saletest.Register(tb, base.URL, s.scopes[0], each...)
 	saletest.Provision(tb, s.stocks.Writer(), s.scopes[0], each...)
 	s.exec(`ALTER VIEW seckill.stock_evidence RENAME TO hidden_stock`) // the orders deduct no stock: see [sale.counter]
+
 	return s
 }
 
@@ -75,6 +69,10 @@ type booking struct {
 	scope reservation.Scope
 	id    string
 	user  string
+}
+
+func (b booking) purchase() saletest.Purchase {
+	return saletest.Purchase{Scope: b.scope, ID: b.id, UserID: b.user, RequestID: b.user}
 }
 
 // newBooking returns a booking for the next user.
@@ -102,41 +100,21 @@ func (s *sale) reserve(n int) []booking {
 }
 
 func reserveAll(ctx context.Context, runner *lua.Runner, bookings []booking) error {
-	batch := runner.Batch()
-	results := make([]*lua.Result[lua.ReserveReply], len(bookings))
-	for i, b := range bookings {
-		results[i] = batch.Reserve(b.scope, lua.ReserveArgs{
-			RequestID: b.user, ReservationID: b.id, UserID: b.user, TTLMS: 900_000, SchemaVersion: 1, MessageID: reservation.MessageID(b.id),
-		})
+	pipeline := saletest.NewPipeline(runner)
+	for _, b := range bookings {
+		pipeline.Add(b.id, b.purchase().Reserving(15*time.Minute))
 	}
-	if err := batch.Run(ctx); err != nil {
-		return err
-	}
-	for _, r := range results {
-		if reply, err := r.Get(); err != nil || reply.Code != lua.ReserveAccepted {
-			return fmt.Errorf("reserve: %+v, %w", reply, err)
-		}
-	}
-	return nil
+	return pipeline.Run(ctx)
 }
 
 // order creates the orders, as the consumer does.
 func (s *sale) order(bookings ...booking) {
 	s.t.Helper()
 	for _, b := range bookings {
-		if err := insertOrder(s.t.Context(), s.db, b); err != nil {
+		if err := b.purchase().Order(s.t.Context(), s.db); err != nil {
 			s.t.Fatal(err)
 		}
 	}
-}
-
-func insertOrder(ctx context.Context, db interface {
-	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
-}, b booking,
-) error {
-	_, err := db.Exec(ctx, `INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
-		VALUES ('o-' || $1, $1, $2, $3, $4, $5, $6, $2)`, b.id, b.user, b.scope.ActivityID, b.scope.SKUID, b.scope.Version, b.scope.Bucket)
-	return err
 }
 
 // finish advances Redis to ORDER_CREATED, as the consumer does.
@@ -147,24 +125,15 @@ func (s *sale) finish(bookings ...booking) {
 	}
 }
 
+// advance sends each status in its own pipeline, so that a concurrent reconciliation can see every one.
 func advance(ctx context.Context, runner *lua.Runner, bookings []booking, path ...reservation.Status) error {
 	for _, status := range path {
-		batch := runner.Batch()
-		results := make([]*lua.Result[lua.TransitionReply], len(bookings))
-		for i, b := range bookings {
-			args := lua.TransitionArgs{ReservationID: b.id, Target: status}
-			if status == reservation.StatusOrderCreated {
-				args.OrderID = "o-" + b.id
-			}
-			results[i] = batch.Transition(b.scope, args)
+		pipeline := saletest.NewPipeline(runner)
+		for _, b := range bookings {
+			pipeline.Add(b.id, saletest.WalkingWithOrder(b.scope, "o-"+b.id, status)...)
 		}
-		if err := batch.Run(ctx); err != nil {
-			return err
-		}
-		for _, r := range results {
-			if reply, err := r.Get(); err != nil || reply.Code != lua.TransitionUpdated {
-				return fmt.Errorf("to %s: %+v, %w", status, reply, err)
-			}
+		if err := pipeline.Run(ctx); err != nil {
+			return fmt.Errorf("to %s: %w", status, err)
 		}
 	}
 	return nil
@@ -182,20 +151,11 @@ func compensate(ctx context.Context, runner *lua.Runner, bookings []booking) err
 	if err := advance(ctx, runner, bookings, reservation.StatusReleasePending); err != nil {
 		return err
 	}
-	batch := runner.Batch()
-	results := make([]*lua.Result[lua.CompensateReply], len(bookings))
-	for i, b := range bookings {
-		results[i] = batch.Compensate(b.scope, lua.CompensateArgs{ReservationID: b.id, UserID: b.user, Reason: "test"})
+	pipeline := saletest.NewPipeline(runner)
+	for _, b := range bookings {
+		pipeline.Add(b.id, saletest.Releasing(b.scope, b.user))
 	}
-	if err := batch.Run(ctx); err != nil {
-		return err
-	}
-	for _, r := range results {
-		if reply, err := r.Get(); err != nil || reply.Code != lua.CompensateReleased {
-			return fmt.Errorf("compensate: %+v, %w", reply, err)
-		}
-	}
-	return nil
+	return pipeline.Run(ctx)
 }
 
 func (s *sale) exec(sql string, args ...any) {

@@ -128,7 +128,7 @@ func (tr *traffic) order(ctx context.Context, b booking) error {
 // orderAndDeduct creates an order and counts its unit, in one transaction.
 func orderAndDeduct(ctx context.Context, db *pgxpool.Pool, b booking) error {
 	return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
-		if err := insertOrder(ctx, tx, b); err != nil {
+		if err := b.purchase().Order(ctx, tx); err != nil {
 			return err
 		}
 		_, err := tx.Exec(ctx, `UPDATE shop.stock SET sold = sold + 1 WHERE activity_id = $1`, b.scope.ActivityID)
