@@ -40,20 +40,20 @@ type shop struct {
 
 func newShop(t *testing.T) *shop {
 	t.Helper()
+
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true, PostgresSettings: []string{"fsync=on", "full_page_writes=on"}})
 	services = fmt.Sprintf("Redis %s, PostgreSQL %s, RocketMQ %s", stack.Redis().Version(), stack.Postgres().Version(), stack.NameServer().Version())
-	url := stacktest.Database(t, stack)
-	c := config.Default()
-	c.Mode, c.Fencer.MaxRelease.Percent = config.ModeAct, 100
-	c.Postgres.URL = stacktest.LoginURL(t, stack, url, "seckill_daemon")
-	c.RocketMQ.NameServers = []string{stack.NameServer().Addr()}
-	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = stacktest.Topic(t, stack, 4)
-	s := &shop{t: t, ctx: t.Context(), stack: stack, config: c, buyers: new(atomic.Int64), db: must(pgxpool.New(t.Context(), url+"&enable_seqscan=off&jit=off"))} // as in the daemon's sessions
-	t.Cleanup(s.db.Close)
-	s.cores = sharedCores
+
+	base := saletest.NewShop(t, stack, "seckill_daemon")
+	base.CreateTopic(4)
+	base.Config.Fencer.MaxRelease.Percent = 100
+
+	s := &shop{t: t, ctx: t.Context(), stack: stack, config: base.Config, buyers: new(atomic.Int64), cores: sharedCores}
+	s.db = saletest.Pool(t, base.URL+"&enable_seqscan=off&jit=off") // as in the daemon's sessions
 	s.useRedis(stack.Redis().Addr())
 	check(compensateScript.Load(s.ctx, s.redis).Err())
 	check(transitionScript.Load(s.ctx, s.redis).Err())
+
 	return s
 }
 
@@ -85,8 +85,7 @@ func (s *shop) request(scope reservation.Scope, ttl time.Duration) lua.ReserveAr
 
 // requestOf uses the user id as the request id too.
 func requestOf(user string, scope reservation.Scope, ttl time.Duration) lua.ReserveArgs {
-	id := reservation.NewID([]byte("secret"), scope.ActivityID, scope.SKUID, user, user)
-	return lua.ReserveArgs{RequestID: user, ReservationID: id, UserID: user, TTLMS: ttl.Milliseconds(), SchemaVersion: 1, MessageID: reservation.MessageID(id)}
+	return saletest.NewPurchase(scope, user, user).Args(ttl)
 }
 
 // reserve makes n reservations and takes each through the statuses.
