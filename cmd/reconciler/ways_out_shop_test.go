@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -74,13 +74,9 @@ func newEmptyShop(t *testing.T, stack *devstack.Stack, redis stacktest.RedisTarg
 
 func (s *troubledShop) useNewDatabase() {
 	s.t.Helper()
-	owner := stacktest.Database(s.t, s.stack)
-	db, err := pgxpool.New(s.t.Context(), owner)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.t.Cleanup(db.Close)
-	s.db, s.url = db, stacktest.LoginURL(s.t, s.stack, owner, "seckill_daemon", "seckill_operator")
+	base := saletest.NewShop(s.t, s.stack, "seckill_daemon", "seckill_operator")
+	s.db = base.DB
+	s.url = base.Config.Postgres.URL
 	s.set("POSTGRES_URL=" + s.url)
 }
 
