@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/seckill/reconciler/internal/devstack/plainshop"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
@@ -68,11 +66,7 @@ func openShop(t *testing.T) *shop {
 	settings := saletest.Redis(stack.Redis().Addr())
 	settings.KeyPrefix = string(s.Keys)
 	redis, _ := saletest.Store(t, settings, stacktest.Patience)
-
-	postgres, err := pgstore.Open(t.Context(), saletest.Postgres(s.DB.Config().ConnString()))
-	s.must(err)
-	t.Cleanup(postgres.Close)
-	s.services = servicetest.New(t, redis, postgres)
+	s.services = servicetest.New(t, redis, saletest.PostgresStore(t, s.DB.Config().ConnString()))
 
 	jar, err := cookiejar.New(nil)
 	s.must(err)
@@ -192,10 +186,10 @@ func (s *shop) effectOn(sale reservation.VersionID, result error) effect {
 		inRedis = append(inRedis, s.describe(meta["state"], time.UnixMilli(endsMS)))
 		registered = append(registered, s.describe(b.State, b.EndsAt))
 	}
-	registered = append(registered, s.column(`SELECT state FROM seckill.bucket_transfer WHERE activity_id = $1`, sale.ActivityID)...)
+	registered = append(registered, saletest.Column[string](s.t, s.DB, `SELECT state FROM seckill.bucket_transfer WHERE activity_id = $1`, sale.ActivityID)...)
 
 	// A creation records a reason of its own.
-	audit := s.column(`
+	audit := saletest.Column[string](s.t, s.DB, `
 		SELECT concat_ws(':', substring(scope FROM ':b:(\d+)'), coalesce(detail ->> 'state', action)) FROM seckill.audit_log
 		WHERE split_part(scope || subject, ':', 2) = $1 AND actor = $2 AND (reason IN ($3, 'created') OR action = 'version_registered')
 		ORDER BY 1`, sale.ActivityID, operator, reason)
@@ -212,14 +206,4 @@ func (s *shop) describe(state string, ends time.Time) string {
 	default:
 		return fmt.Sprintf("%s%+gh", state, ends.Sub(s.ends).Hours())
 	}
-}
-
-func (s *shop) column(sql string, args ...any) []string {
-	rows, err := s.DB.Query(s.t.Context(), sql, args...)
-	s.must(err)
-
-	values, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	s.must(err)
-
-	return values
 }
