@@ -75,7 +75,7 @@ func TestMatrixAHealthySaleNotifiesNobody(t *testing.T) {
 	if tasks, drifts := s.count("seckill.manual_task"), s.count("seckill.reconcile_run WHERE verdict <> 'consistent'"); calls.Load()+tasks+drifts > 0 {
 		t.Errorf("%d calls, %d tasks, %d comparisons that are not consistent", calls.Load(), tasks, drifts)
 	}
-	for line := range strings.Lines(daemon.log()) {
+	for line := range strings.Lines(daemon.Log()) {
 		if strings.Contains(line, "level=WARN") || strings.Contains(line, "level=ERROR") {
 			t.Error(line)
 		}

@@ -66,7 +66,7 @@ func TestMatrixJavaOnTheGRPCSDK(t *testing.T) {
 	crowd.Wait()
 	s.awaitGuarantees()
 	s.checkAnswers(told)
-	if log := shop.log(); strings.Count(log, "cannot send") > users/2 {
+	if log := shop.Log(); strings.Count(log, "cannot send") > users/2 {
 		t.Errorf("the gateway left its messages to the daemon:\n%s", log)
 	}
 }

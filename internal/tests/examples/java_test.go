@@ -93,7 +93,7 @@ func TestSlowJavaSaleWithFaults(t *testing.T) {
 			t.Errorf("the result of %s, %s is %s, want %s", c.user, c.request, got, c.want)
 		}
 	}
-	if log := gateway.log() + consumer.log(); strings.Contains(log, "NOPERM") || strings.Contains(log, "SK001") {
+	if log := gateway.Log() + consumer.Log(); strings.Contains(log, "NOPERM") || strings.Contains(log, "SK001") {
 		t.Error("a right is missing in Redis, or a late message got past the early claim")
 	}
 }

@@ -48,7 +48,7 @@ func TestSlowConsumersRefuseOnlyWhatNoRetryCanOrder(t *testing.T) {
 			must(s.db.Exec(t.Context(), `ALTER TABLE shop.orders ALTER id SET DEFAULT 1`))
 			deliver("collides")
 			s.await("the collision", func() bool {
-				return strings.Contains(consumer.log(), "orders_id_key") || s.field("collides", "status") == "REJECTED"
+				return strings.Contains(consumer.Log(), "orders_id_key") || s.field("collides", "status") == "REJECTED"
 			})
 			if s.count(`seckill.reservation_claim WHERE reservation_id = $1`, s.idOf("collides")) > 0 {
 				t.Fatal("a colliding id has rejected a first-time buyer")
@@ -69,7 +69,7 @@ func TestSlowConsumersRefuseOnlyWhatNoRetryCanOrder(t *testing.T) {
 			must(s.db.Exec(t.Context(), `DELETE FROM shop.stock`))
 			deliver("no-row")
 			s.await("the missing row", func() bool {
-				return strings.Contains(consumer.log(), "no stock row") || s.field("no-row", "status") == "REJECTED"
+				return strings.Contains(consumer.Log(), "no stock row") || s.field("no-row", "status") == "REJECTED"
 			})
 			if s.count(`seckill.reservation_claim WHERE reservation_id = $1`, s.idOf("no-row")) > 0 {
 				t.Error("a missing stock row has rejected a buyer")

@@ -64,9 +64,8 @@ func openShop(t *testing.T, stack *devstack.Stack, redisAddrs []string) *sale {
 		Sale: client.Sale{ActivityID: stacktest.Scope(t).ActivityID, SKUID: sku, Version: 1, Secret: []byte(secret)},
 		t:    t, stack: stack, topic: topic, gateway: must(stack.FreeAddr()),
 		redis: stacktest.RedisTarget{Addrs: redisAddrs, Cluster: len(redisAddrs) > 1}.Client(t),
-		db:    must(pgxpool.New(t.Context(), database)),
+		db:    saletest.Pool(t, database),
 	}
-	t.Cleanup(s.db.Close)
 	s.env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RECONCILER_") }),
 		"RECONCILER_MODE=act", "RECONCILER_ADMIN_LISTEN=127.0.0.1:0",
 		"RECONCILER_REDIS_ADDRS="+strings.Join(redisAddrs, ","), "RECONCILER_POSTGRES_URL="+database,
@@ -125,11 +124,11 @@ func (s *sale) build(example string) (program string) {
 	return program
 }
 
+// process is a program that must run until the test kills it.
 type process struct {
-	cmd     *exec.Cmd
-	logFile string
-	ended   chan struct{}
-	killed  bool
+	*stacktest.Server
+
+	killed bool
 }
 
 // ownSession gives a process as large a CPU share as each server, since Linux shares the CPU among sessions (autogroup).
@@ -141,35 +140,21 @@ func ownSession() *syscall.SysProcAttr {
 // start runs a program until it is killed or the test ends.
 func (s *sale) start(program string, args ...string) *process {
 	s.t.Helper()
-	p := &process{cmd: exec.Command(program, args...), logFile: filepath.Join(s.t.TempDir(), "log"), ended: make(chan struct{})}
-	log := must(os.Create(p.logFile))
-	defer log.Close()
-	p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = s.env, log, log
-	p.cmd.SysProcAttr = ownSession()
-	if err := p.cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	go func() {
-		_ = p.cmd.Wait()
-		close(p.ended)
-	}()
-	s.t.Cleanup(func() {
-		p.kill()
-		if text := p.log(); s.t.Failed() {
-			s.t.Logf("%s:\n%s", p.cmd, text[max(0, len(text)-4000):])
-		}
-	})
+
+	cmd := exec.Command(program, args...)
+	cmd.Env = s.env
+	cmd.SysProcAttr = ownSession()
+
+	p := &process{Server: stacktest.StartServer(s.t, cmd)}
 	s.processes = append(s.processes, p)
+
 	return p
 }
 
 func (p *process) kill() {
 	p.killed = true
-	_ = p.cmd.Process.Kill()
-	<-p.ended
+	p.Kill()
 }
-
-func (p *process) log() string { return string(must(os.ReadFile(p.logFile))) }
 
 const waitLimit = 4 * stacktest.Patience
 
@@ -182,9 +167,9 @@ func (s *sale) await(what string, holds func() bool) {
 		}
 		for _, p := range s.processes {
 			select {
-			case <-p.ended:
+			case <-p.Ended():
 				if !p.killed {
-					s.t.Fatalf("%s has ended", p.cmd)
+					s.t.Fatalf("%s has ended", p)
 				}
 			default:
 			}
@@ -194,7 +179,7 @@ func (s *sale) await(what string, holds func() bool) {
 
 func (s *sale) awaitLog(p *process, text string) {
 	s.t.Helper()
-	s.await("a log line with "+text, func() bool { return strings.Contains(p.log(), text) })
+	s.await("a log line with "+text, func() bool { return strings.Contains(p.Log(), text) })
 }
 
 // requestOf leaves out the characters that only a user id may have.

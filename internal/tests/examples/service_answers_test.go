@@ -18,7 +18,8 @@ func TestSlowServiceAnswersThroughARoll(t *testing.T) {
 
 	stack := stacktest.Shared(t)
 	s := openSale(t, stack, []string{stack.Redis().Addr()}, 100_000, 2)
-	consumer := s.start(s.build("consumer"))
+	consumerProgram := s.build("consumer")
+	consumer := s.start(consumerProgram)
 	s.start(stacktest.Program(t), "run")
 	service := s.startService(s.gateway, stacktest.PatientGateway()...)
 
@@ -39,7 +40,7 @@ func TestSlowServiceAnswersThroughARoll(t *testing.T) {
 	service.Kill() // the next instance has never seen the old version
 	s.startService(s.gateway, stacktest.PatientGateway()...)
 	buyers.awaitWinners()
-	s.start(consumer.cmd.Path)
+	s.start(consumerProgram)
 
 	clicks := buyers.finish()
 	wantTrueAnswers(t, answercheck.History{Clicks: clicks, Orders: must(apps.ReadOrders(t.Context(), s.db)), Reasons: refusalsOfARoll(roll)})

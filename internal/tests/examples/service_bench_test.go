@@ -82,7 +82,7 @@ func TestBenchServiceCost(t *testing.T) {
 	rounds := make([]costRound, 1+httpRounds)
 	for i := range rounds {
 		rounds[i] = costRound{
-			bare: s.refusalCost(bare, bareProcess.cmd.Process.Pid, true), marked: s.refusalCost(s.pool, s.pid, true), unmarked: s.refusalCost(s.pool, s.pid, false),
+			bare: s.refusalCost(bare, bareProcess.PID(), true), marked: s.refusalCost(s.pool, s.pid, true), unmarked: s.refusalCost(s.pool, s.pid, false),
 			service: s.purchaseRate(s.reserve), example: s.purchaseRate(buyAtExample),
 		}
 		t.Logf("%+v", rounds[i])

@@ -69,7 +69,7 @@ func TestSlowSpringShop(t *testing.T) {
 	if !slices.Equal(buyers, []int{501, 502502502}) || r.count("seckill_goods WHERE stock_count = 0") != 1 {
 		t.Errorf("the buyers are %v, and no stock may remain", buyers)
 	}
-	if strings.Contains(mall.log(), "502502502") {
+	if strings.Contains(mall.Log(), "502502502") {
 		t.Error("the shop logs a user id")
 	}
 
