@@ -175,7 +175,10 @@ func (e *evening) order(purchases []saletest.Purchase, after, within, wait time.
 		}
 		share := math.Pow(float64(i+1)/float64(len(purchases)), 1.5)
 		ids[i], times[i] = p.ID, e.opening.Add(after+time.Duration(share*float64(within))+200*time.Millisecond)
-		e.redis.HSet(e.t.Context(), p.Scope.ReservationKey(p.ID), "reserved_at_ms", times[i].Add(-wait+time.Duration(i%17)*10*time.Millisecond).UnixMilli())
+
+		// Without its number in Redis, each order would be a repair in the timeline.
+		reservedAt := times[i].Add(-wait + time.Duration(i%17)*10*time.Millisecond)
+		e.redis.HSet(e.t.Context(), p.Scope.ReservationKey(p.ID), "reserved_at_ms", reservedAt.UnixMilli(), "order_id", "o-"+p.ID)
 	}
 	guardClaims := e.unguardClaims()
 	defer guardClaims()
