@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -35,8 +36,28 @@ func TestOnlyAShortageThatRedisKeepsFollowingIsExcused(t *testing.T) {
 			following = observeFollowing(following, map[reservation.VersionID]*saleStock{id: sale}, now)
 		}
 
-		if got := following[id].excuses(sale, now); got != c.excused {
+		if got := following[id].excuses(sale, 80, config.Stock{Follow: config.FollowDown}, now); got != c.excused {
 			t.Errorf("%s: excused is %t", name, got)
+		}
+	}
+}
+
+// The daemon has just written off a unit, and may not follow the shop down.
+func TestASmallWriteOffExcusesNoLargeShortage(t *testing.T) {
+	t.Parallel()
+
+	for _, c := range []struct {
+		granted, shortage int64
+		excused           bool
+	}{{200, 5, true}, {200, 6, false}, {3000, 30, true}, {3000, 31, false}, {3000, 900, false}} {
+		sale := &saleStock{granted: c.granted}
+		sale.shop.Total = 100
+
+		now := time.Now()
+		following := followedShortage{takenOff: 1, roseAt: now}
+
+		if got := following.excuses(sale, c.shortage, config.Default().Stock, now); got != c.excused {
+			t.Errorf("%+v: excused is %t", c, got)
 		}
 	}
 }

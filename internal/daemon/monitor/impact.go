@@ -9,10 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/rules/condition"
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores"
@@ -456,13 +454,7 @@ func (m *Monitor) lackingUnits(ctx context.Context, scopes []pgstore.RegisteredS
 	m.impacts.lacking = m.impacts.lacking.Next(condition.Rule{For: pgstore.UnitPatience - jitterAllowance}, now, values, condition.False)
 	m.impacts.following = observeFollowing(m.impacts.following, sales, now)
 	for id, status := range m.impacts.lacking {
-		if status.State != condition.Firing {
-			continue
-		}
-
-		// A larger shortage waits for an operator, even while write-offs take a few units off sale.
-		mayFollow := m.cfg.Stock.Follow == config.FollowDown || ledger.MayCorrectAutomatically(excess[id], 0, sales[id].granted)
-		if !mayFollow || !m.impacts.following[id].excuses(sales[id], now) {
+		if status.State == condition.Firing && !m.impacts.following[id].excuses(sales[id], excess[id], m.cfg.Stock, now) {
 			impacts = append(impacts, pgstore.SaleImpact{Sale: id, Units: excess[id], Lasted: now.Sub(status.ActiveAt)})
 		}
 	}

@@ -14,6 +14,10 @@ func (a Addition) Units() int64 { return Sum(a.Carries) + a.Followed }
 // Addable is how many units fit into an addition before Redis offers more than the row has free. Withheld units do not count as
 // offered. If 4 of them have gone back on sale after a delivery of 10, then 6 fit. Units that repay a debt come on top.
 func (s Sale) Addable(resells bool, requested int64) int64 {
+	if s.Unsteady { // too many idle units would let too many fit
+		s.Idle = 0
+	}
+
 	repaid := s.Plan(resells, Permission{Adding: requested}).Repaid()
 	free := max(s.free()-s.Chain.Overdraft(), 0)
 

@@ -100,6 +100,22 @@ func TestNoAdditionOffersMoreThanTheShelf(t *testing.T) {
 	}
 }
 
+// A row of 20/4 has 16 units free, and the version has 6 without an order. So 10 fit, and one more for each that nobody can buy.
+func TestAnAdditionReliesOnlyOnIdleUnitsThatStoodStill(t *testing.T) {
+	t.Parallel()
+
+	v := ledger.Version{Number: 1, Units: 10, Active: 4, Row: &ledger.Row{Total: 20, Sold: 4}}
+	for idle := range int64(7) {
+		for unsteady, want := range map[bool]int64{false: 10 + idle, true: 10} {
+			sale := ledger.Sale{Version: v, Chain: ledger.Chain{v}, Idle: idle, Unsteady: unsteady}
+
+			if got := sale.Addable(true, 20); got != want {
+				t.Errorf("%d idle units, unsteady %t: %d fit", idle, unsteady, got)
+			}
+		}
+	}
+}
+
 func TestOnlyLatePaymentsThatHaveTheirGoodsAreCovered(t *testing.T) {
 	t.Parallel()
 

@@ -214,12 +214,8 @@ func (k *Keeper) Addable(ctx context.Context, books transfer.Books, requested in
 		return nil, err
 	}
 
-	o := offers[0]
-	if o.Unsteady { // too many idle units would let too many fit
-		o.Idle = 0
-	}
-
 	// An incomplete count errs toward fewer units. If those are too few, the table is not to blame.
+	o := offers[0]
 	count := &pgstore.AddableCount{Units: o.Addable(k.resells(), requested), TakenOff: o.Corrections.Withheld + o.Corrections.Followed}
 	if err := o.Check(); err != nil && count.Units < requested && o.Total-o.Units >= requested {
 		return nil, fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, err)
