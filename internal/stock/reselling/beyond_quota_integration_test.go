@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // payBeyondQuota sells out a quota of 4, and then has so many orders paid whose units were resold.
@@ -127,6 +128,21 @@ func TestLatePaymentsThatDeductNothingFromAnEmptyRowAreOversold(t *testing.T) {
 			s.equal("the sale report", s.unitsInReport(), []salereport.Count{4, 7, 0, -3})
 		})
 	}
+}
+
+func TestTheWaitsOfOneVersionHideNoneOfAnother(t *testing.T) {
+	s := newWarehouse(t, 4, 4, counterColumns)
+	s.startNextRound(0, 4)
+	s.payBeyondQuota(3)
+	s.sql(`UPDATE shop.stock SET sold = 4 WHERE sold > 0`)
+	s.must(s.keeper().Note(t.Context(), []reservation.Ref{{Scope: s.scope, ID: "buyer0"}}))
+	s.sql(`UPDATE seckill.order_without_unit SET noted_at = noted_at - interval '2 minutes'`)
+
+	s.sql(`INSERT INTO seckill.order_without_unit (activity_id, sku_id, activity_version, bucket_id, reservation_id, noted_at)
+		SELECT activity_id, sku_id, activity_version, bucket_id, 'old' || n, now() - interval '1 hour'
+		FROM seckill.scope, generate_series(1, 1000) AS n WHERE activity_version < $1`, s.scope.Version)
+
+	s.equal("covered and uncovered orders", s.longWaits(), []int{0, 1})
 }
 
 func TestOtherOversalesStillAdviseAPause(t *testing.T) {

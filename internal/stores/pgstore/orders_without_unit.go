@@ -28,15 +28,19 @@ type UnitWait struct {
 
 // LongUnitWaits lists the oldest orders that are still active, have been noted for [UnitPatience], and that nobody has
 // accepted. A note is only a hint: Redis may have given the order its unit since.
+//
+// If there are too many, the versions share the limit. Covered late payments wait until retention ends, and those of one version
+// must not hide another's oversale.
 func (s *Store) LongUnitWaits(ctx context.Context) ([]UnitWait, error) {
 	waits, err := collect(ctx, s, "read the orders that lack a unit", func(row pgx.CollectableRow) (w UnitWait, err error) {
 		err = row.Scan(&w.Scope.ActivityID, &w.Scope.SKUID, &w.Scope.Version, &w.Scope.Bucket, &w.ID, &w.Lasted)
 		return w, err
-	}, `SELECT activity_id, sku_id, activity_version, bucket_id, reservation_id, statement_timestamp() - noted_at
-		FROM seckill.order_without_unit JOIN seckill.scope USING (activity_id, sku_id, activity_version, bucket_id)
-		WHERE noted_at <= statement_timestamp() - $1::interval AND retention_until > statement_timestamp()
-		  AND NOT EXISTS (SELECT FROM seckill.accepted_difference WHERE subject = reservation_id)
-		ORDER BY noted_at LIMIT $2`, UnitPatience, unitWaitsRead)
+	}, `SELECT activity_id, sku_id, activity_version, bucket_id, reservation_id, statement_timestamp() - noted_at FROM (
+			SELECT o.* FROM seckill.order_without_unit AS o JOIN seckill.scope USING (activity_id, sku_id, activity_version, bucket_id)
+			WHERE noted_at <= statement_timestamp() - $1::interval AND retention_until > statement_timestamp()
+			  AND NOT EXISTS (SELECT FROM seckill.accepted_difference WHERE subject = reservation_id)
+			ORDER BY row_number() OVER (PARTITION BY activity_id, sku_id, activity_version ORDER BY noted_at), noted_at LIMIT $2) AS oldest
+		ORDER BY noted_at`, UnitPatience, unitWaitsRead)
 	if err != nil || len(waits) == 0 {
 		return nil, err
 	}
