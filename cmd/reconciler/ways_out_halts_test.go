@@ -117,6 +117,11 @@ var waysOutOfHalts = []wayOut{
 		s.set("RETURNS_ENABLED=true")
 		s.sql(`UPDATE shop.stock SET sold = sold + 6`)
 	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) })}},
+	{kind: "returns_waiting", cause: "offers_too_many", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.set("RETURNS_ENABLED=true")
+		s.cancel("zoe")
+		s.sql(`UPDATE shop.stock SET total = 9`)
+	}, steps: []step{skipped, typed}},
 	{kind: "returns_waiting", cause: "shop_has_fewer", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.set("RETURNS_ENABLED=true")
 		s.showFree(3)

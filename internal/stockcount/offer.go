@@ -72,6 +72,9 @@ func (o Offer) Plan(resells bool, may ledger.Permission) ledger.Plan {
 // Offered is [ledger.Sale.Offered].
 func (o Offer) Offered() int64 { return o.sale().Offered() }
 
+// LacksOnlyAFew is [ledger.Sale.LacksOnlyAFew].
+func (o Offer) LacksOnlyAFew() bool { return o.sale().LacksOnlyAFew() }
+
 // Addable is [ledger.Sale.Addable].
 func (o Offer) Addable(resells bool, requested int64) int64 {
 	return o.sale().Addable(resells, requested)

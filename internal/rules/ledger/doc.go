@@ -18,7 +18,7 @@
 //
 //   - Withheld units match the difference. The daemon books it, withholds them, and puts them back once the row has them.
 //   - Followed units match a lower total. Taking them off sale and putting them back both need a [Permission].
-//     Only units that cancelled orders hold need none, since no buyer loses them. Those are called written off.
+//     Only a few units that cancelled orders hold need none, since no buyer loses them. Those are written off: see write_offs.go.
 //
 // A positive gap first restores withheld units, and then followed ones. What the total has beyond the units is the surplus.
 // The part of it that restores nothing is a delivery, which only an operator puts on sale.

@@ -134,6 +134,8 @@ type shop struct {
 
 	past      past
 	remembers bool // a shop that forgets has begun to lower its old totals
+
+	mayHoldShipped bool // the daemon has seen orders turn inactive that may be shipped
 }
 
 func newShop(h habits) shop {
@@ -506,6 +508,9 @@ func (s *shop) runDaemon() {
 func (s *shop) returnCancelled() {
 	v := s.onSale()
 	if p := s.plan(ledger.Permission{Returning: int64(v.holding)}); p.WrittenOff < 0 {
+		if s.mayHoldShipped || !s.sale().LacksOnlyAFew() {
+			return
+		}
 		s.apply(p)
 	}
 

@@ -80,6 +80,7 @@ var table = []struct {
 		Severity: Error, Risk: StockHeld, Closer: Reselling,
 		Compares: "returns: the shop's counter of sold units with the version's active orders",
 	}},
+	{"returns_waiting/offers_too_many", Traits{Remedy: ShopStock}},
 	{"returns_waiting/sold_above_orders", Traits{Precedence: BeforeHalts, Remedy: ShopStock}},
 	{"returns_waiting/shop_has_fewer", Traits{Precedence: BeforeHalts, Remedy: ShopStock}},
 	{"returns_waiting/sold_below_orders", Traits{Remedy: ShopStock}},

@@ -179,10 +179,10 @@ func (k *Keeper) FollowDown(ctx context.Context, v reservation.VersionID) (taken
 
 // WriteOff makes sure that returning so many units of cancelled orders offers none that the shop lacks. It books a withdrawal,
 // which takes them as they come free. If the total has fallen by 1 and 10 are returned, 9 go on sale. safe is false if
-// the returns must wait.
-func (k *Keeper) WriteOff(ctx context.Context, v reservation.VersionID, returning int64) (safe bool, _ error) {
+// the returns must wait, as they do if the total has fallen below the lowest that the caller has judged.
+func (k *Keeper) WriteOff(ctx context.Context, v reservation.VersionID, returning, lowestTotal int64) (safe bool, _ error) {
 	p, err := k.Plan(ctx, v, ledger.Permission{Returning: returning})
-	if err != nil {
+	if err != nil || p.Seen.WholeRow().Total < lowestTotal {
 		return false, err
 	}
 

@@ -42,7 +42,7 @@ func (c OfferChange) does(action Action) texts.Text {
 
 // offerAction is the action for a task about the shop's stock.
 func offerAction(t pgstore.Task) Action {
-	if t.Kind != reservation.TaskReturnsWaiting {
+	if t.Kind != reservation.TaskReturnsWaiting || t.Cause == reconcile.CheckOffersTooMany {
 		return Follow
 	}
 	return Book
@@ -63,7 +63,7 @@ func (a *Approver) planOffer(ctx context.Context, plan Plan) (allocator.Plan, *P
 	p := &Proposal{Scope: plan.Scope, ID: plan.Scope.Tag(), Action: offerAction(plan.Task)}
 	raises := plan.Task.Kind == reconcile.CheckOffersTooFew
 	keeper := a.keeper()
-	if p.Action == Book { // the daemon that opened the task resells
+	if plan.Task.Kind == reservation.TaskReturnsWaiting { // the daemon that opened the task resells
 		keeper = keeper.WithReselling()
 	}
 	change, err := keeper.Plan(ctx, plan.Scope.VersionID(), ledger.Permission{Book: p.Action == Book, Lower: !raises, Raise: raises})

@@ -35,6 +35,9 @@ func (s *sweep) decide(ctx context.Context, v *version, holders []reservation.Me
 			cancelled, _ = s.provenCancelled(cancelled, reading.Records)
 		}
 	}
+	if reading != nil && reading.HasRow {
+		s.judgeTotal(v, holders, reading)
+	}
 	for _, m := range cancelled {
 		s.stillCancelled[hashVersionOf(m)] = since(m)
 	}

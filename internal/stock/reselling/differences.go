@@ -97,6 +97,9 @@ func (s *sweep) reviewCounters(ctx context.Context, versions []*version) error {
 			s.fail(unlessRefused(s.review(ctx, v, counters[v.VersionID], differences, before[v.VersionID])))
 		}
 	}
+
+	s.watchTotals(ctx, versions, counters)
+
 	return nil
 }
 

@@ -135,16 +135,44 @@ func TestAWithdrawalThatWaitsForAUnitIsNotStuck(t *testing.T) {
 	s.equal("after its end", len(stuck()), 0)
 }
 
-func TestAutomaticCorrectionsLeaveRoomForOperators(t *testing.T) {
-	s := newSelling(t, 5, 0)
-	earlier := make([]transfer.Transfer, allocator.MostUnasked-1)
+// fillJournal gives the first two buckets so many cancelled transfers.
+func (s *sale) fillJournal(rows int) {
+	s.t.Helper()
+
+	earlier := make([]transfer.Transfer, rows)
 	for i := range earlier {
 		earlier[i] = transfer.Transfer{
 			ID: transfer.NewID(), Key: s.scope.VersionID(), Receiver: 1, Amount: 1, State: transfer.Planned, Reason: "test", CreatedBy: "test",
 		}
 	}
-	s.must(s.postgres.CreateTransfers(t.Context(), earlier))
+
+	s.must(s.postgres.CreateTransfers(s.t.Context(), earlier))
 	s.sql(`UPDATE seckill.bucket_transfer SET state = 'CANCELLED'`)
+}
+
+func TestAWriteOffThatTheJournalHasNoRoomForOpensATask(t *testing.T) {
+	s := newSelling(t, 5, 0)
+	s.fillJournal(allocator.MostUnasked)
+	buyers := s.sell(5)
+	s.want(s.sweep(), "", 0)
+
+	s.settings.Returns.Grace = time.Hour
+	s.cancel(buyers[:3]...)
+	s.want(s.sweep(), "grace=3", 0)
+
+	s.settings.Returns.Grace = time.Millisecond
+	s.sql(`UPDATE shop.stock SET total = 4`)
+	s.want(s.twice(), "offers_too_many=3", 0)
+	s.equal("the task", s.openTasks(), writeOffTask)
+
+	s.approve(ledger.Permission{Lower: true})
+	s.equal("returned", len(s.twice().Returned), 3)
+	s.equal("the task", s.openTasks(), "")
+}
+
+func TestAutomaticCorrectionsLeaveRoomForOperators(t *testing.T) {
+	s := newSelling(t, 5, 0)
+	s.fillJournal(allocator.MostUnasked - 1)
 	s.sql(`UPDATE shop.stock SET sold = 1`)
 	s.want(s.twice(), "", 4)
 	s.sql(`UPDATE shop.stock SET sold = 2`)

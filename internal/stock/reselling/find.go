@@ -36,9 +36,12 @@ type version struct {
 	lines     []pgstore.OrderRef // the inactive lines of its orders
 	waiver    waiver
 
-	totalIsLower bool          // the shop lacks units that Redis would offer after the returns
-	tally        *tallyReading // nil unless this sweep has counted it
-	holds        bool          // a cancelled order still holds a unit
+	watch           *totalWatch // nil unless this sweep has watched its total
+	totalIsLower    bool        // the shop lacks units that Redis would offer after the returns
+	refusesWriteOff bool        // so no unit is returned
+
+	tally *tallyReading // nil unless this sweep has counted it
+	holds bool          // a cancelled order still holds a unit
 }
 
 // locate groups the reservations of orders by their scopes, each once.

@@ -40,7 +40,6 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 		return nil, err
 	}
 	v.waiver = waiverOf(r.Offer)
-	v.totalIsLower = r.Plan(true, ledger.Permission{}).TooMany > 0
 	return &r, nil
 }
 
@@ -67,7 +66,7 @@ type obstacle struct {
 }
 
 // obstacleIn is the gate of all returns: the shop's counter differs from its orders by just what is booked, no correction
-// is due, and the bucket is not short. A lower total is no obstacle, because [sweep.writeOff] precedes each return then. Returning only
+// is due, and the bucket is not short. A lower total is no obstacle if [sweep.writeOff] may precede each return. Returning only
 // as many as the shop has back would not do, since two passes at once could each spend the same unit. Without the view of the
 // shop's stock, returns.enabled is the shop's word for the first two.
 func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Reading) obstacle {
@@ -89,6 +88,8 @@ func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Rea
 		return s.obstacleAfterSelling(scope, r)
 	case unbooked:
 		return obstacleOfRow(r.Offer)
+	case v.refusesWriteOff:
+		return obstacle{reason: ReasonOffersTooMany}
 	default:
 		return obstacleInRedis(scope, r)
 	}

@@ -5,7 +5,7 @@
 //
 //  1. Find the cancelled orders whose reservations still hold a unit (find.go).
 //  2. Check each order, and wait until it has been cancelled for returns.grace (decide.go).
-//  3. Count the version, and check that the shop has the units back (gate.go).
+//  3. Count the version, and check that the shop has the units back (gate.go), or has written them off (write_offs.go).
 //  4. Obey the halts and returns.max_return, write the audit entry, and run return.lua (return_units.go).
 //
 // PostgreSQL says what should be, and the hash says what is. Nothing records that a unit was returned, because a
@@ -51,6 +51,7 @@ type Reseller struct {
 	cancelledLines map[reservation.VersionID]map[reservation.Ref]int // a line that disappears may be a late payment
 	agreed         map[reservation.VersionID]agreement
 	tallies        map[reservation.VersionID]tallyMemory
+	totals         map[reservation.VersionID]totalWatch
 	standing       map[reservation.VersionID]standing // differences, and leftovers of rolled versions, that await the grace
 
 	restUntil time.Time

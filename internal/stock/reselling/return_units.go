@@ -10,7 +10,6 @@ import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
-	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -48,25 +47,6 @@ func (s *sweep) returnUnits(ctx context.Context, v *version, scope reservation.S
 		}
 	}
 	return nil
-}
-
-// writeOff keeps the members' units off sale as far as the shop's total has lost them, and returns those that may be returned.
-// It comes after all other checks, so that no more units are taken off sale without an operator than are then returned.
-func (s *sweep) writeOff(ctx context.Context, v *version, scope reservation.Scope, members []reservation.Member) ([]reservation.Member, error) {
-	if !v.totalIsLower || len(members) == 0 || s.onlyForOrders(v, scope) {
-		return members, nil
-	}
-
-	safe, err := s.keeper.WriteOff(ctx, v.VersionID, int64(len(members)))
-	if errors.Is(err, allocator.ErrNeedsOperator) { // reconciliation counts on the write-off, and opens no task
-		s.unbooked = append(s.unbooked, unbooked{version: v.VersionID, obstacle: obstacle{reason: ReasonOffersTooMany}, needsOperator: true, waiting: len(members)})
-	}
-	if !safe {
-		s.wait(ReasonOffersTooMany, "", members...)
-		return nil, unlessRefused(err)
-	}
-
-	return members, nil
 }
 
 // halt returns what forbids returns in the scope now. It runs after the snapshot, so that it notices a PostgreSQL

@@ -70,6 +70,7 @@ func (r *Reseller) moveTimers(sku reservation.Selection, to *Reseller) {
 
 	to.cancelledSince = moveEntries(r.cancelledSince, to.cancelledSince, func(h hashVersion) bool { return sku.Matches(h.Scope) })
 	to.standing = moveEntries(r.standing, to.standing, ofSKU)
+	to.totals = moveEntries(r.totals, to.totals, ofSKU)
 	to.mismatched = moveEntries(r.mismatched, to.mismatched, ofSKU)
 	to.caughtUpAt = moveEntries(r.caughtUpAt, to.caughtUpAt, ofSKU)
 }

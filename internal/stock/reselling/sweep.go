@@ -39,6 +39,8 @@ type sweep struct {
 	followed map[reservation.VersionID]bool // it has booked the lasting part of their shortage
 	unbooked []unbooked
 	out      Outcome
+
+	writeOffNeedsOperator map[reservation.VersionID]bool
 }
 
 // begin reads the server's time. A whole sweep also starts the evaluation of its tasks.
@@ -59,6 +61,7 @@ func (s *sweep) run(ctx context.Context) {
 	s.stillStanding = map[reservation.VersionID]standing{}
 	s.closed = map[reservation.Scope]bool{}
 	s.followed = map[reservation.VersionID]bool{}
+	s.writeOffNeedsOperator = map[reservation.VersionID]bool{}
 	s.slow = map[reservation.Selection]bool{}
 	s.timeouts = map[reservation.Selection]bool{}
 

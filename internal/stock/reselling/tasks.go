@@ -114,16 +114,20 @@ func (s *sweep) noteCatchUp(over pgstore.Task) {
 	s.caughtUpAt[scope.VersionID()] = time.Now()
 }
 
-// mismatches lists each version once whose counter is not as booked, with the orders that wait for it.
+// mismatches lists each version once whose counter is not as booked, or whose write-off needs an operator, with the orders that
+// wait for it.
 func (s *sweep) mismatches() []unbooked {
 	all := slices.Clone(s.unbooked)
 	for _, w := range s.out.Waiting {
-		if !slices.Contains([]Reason{ReasonSoldBelow, ReasonSoldAbove, ReasonShopHasFewer, ReasonNoStockRow}, w.Reason) {
+		forWriteOff := w.Reason == ReasonOffersTooMany && s.writeOffNeedsOperator[w.Scope.VersionID()]
+		if !forWriteOff && !slices.Contains([]Reason{ReasonSoldBelow, ReasonSoldAbove, ReasonShopHasFewer, ReasonNoStockRow}, w.Reason) {
 			continue
 		}
+
 		at := slices.IndexFunc(all, func(u unbooked) bool { return u.version == w.Scope.VersionID() })
 		if at < 0 {
-			at, all = len(all), append(all, unbooked{version: w.Scope.VersionID(), obstacle: obstacle{w.Reason, w.Detail}})
+			at = len(all)
+			all = append(all, unbooked{version: w.Scope.VersionID(), obstacle: obstacle{w.Reason, w.Detail}, needsOperator: forWriteOff})
 		}
 		all[at].waiting += len(w.IDs)
 	}

@@ -30,11 +30,6 @@ func waiverOf(o stockcount.Offer) waiver {
 	w.agrees = w.tolerates(o.Difference()) && !w.needsAllRounds && !w.hasSurplus
 	w.agreed = w.tolerates(o.Corrections.Difference)
 
-	// A total that falls with the counter proves no restock: shipped orders look like that if the view calls them inactive.
-	if lacking := o.Plan(true, ledger.Permission{}).TooMany; lacking > 0 && !w.tolerates(lacking+o.Facts().WrittenOff) {
-		return waiver{agreed: w.agreed}
-	}
-
 	return w
 }
 

@@ -150,12 +150,3 @@ func TestTheTallyFollowsRegularOrdersBetweenTwoWaves(t *testing.T) {
 	s.cancel(buyers[1:]...)
 	s.want(s.twice(), "returned=29", 30)
 }
-
-// Shipping lowers both numbers of the row, and the order view calls shipped orders inactive.
-func TestATotalThatFallsWithTheWaveWaivesNothing(t *testing.T) {
-	s := newWarehouse(t, 24, 24, counterColumns)
-	s.cancel(s.sell(24)...)
-	s.sql(`UPDATE shop.warehouse SET goods = 0`)
-
-	s.want(s.twice(), "returned=20 max_return=4", 0)
-}

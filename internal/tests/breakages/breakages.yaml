@@ -926,11 +926,18 @@
   test: TestOnlyWhatWasWithheldIsPutBack
 
 - name: return although the shop's total is too low
-  file: internal/stock/reselling/return_units.go
-  find: "if !v.totalIsLower ||"
-  replace: "if true ||"
+  file: internal/stock/reselling/write_offs.go
+  find: "if !v.totalIsLower || len(members)"
+  replace: "if true || len(members)"
   package: internal/stock/reselling
   test: TestALowerTotalTakesTheUnitsOfCancelledOrdersFirst
+
+- name: write off the units of shipped orders
+  file: internal/rules/ledger/write_offs.go
+  find: "orders < fall*ordersPerWriteOff"
+  replace: "orders < fall"
+  package: internal/stock/reselling
+  test: TestOnlyAFallThatShippingCannotExplainIsWrittenOff
 
 - name: waive max_return although the tally has fallen
   file: internal/stock/reselling/waiver.go

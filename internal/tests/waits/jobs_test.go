@@ -41,7 +41,7 @@ var jobWaits = map[string]struct{ end, folder, test string }{
 	"shop_has_fewer":       {"the daemon books it, or returns_waiting asks", "internal/stock/reselling", "TestALargeShortageNeedsAnApprovalOrFollowDown"},
 	"no_stock_row":         {"the row ends it", "internal/stock/reselling", "TestWhatKeepsAUnit"},
 	"bucket_unreadable":    {"restoring or closing the bucket ends it", "internal/stock/reselling", "TestAnUnreadableBucketStopsResellingInItsVersion"},
-	"offers_too_many":      {"a write-off ends it", "internal/stock/reselling", "TestALowerTotalTakesTheUnitsOfCancelledOrdersFirst"},
+	"offers_too_many":      {"a write-off ends it, or a task asks", "internal/stock/reselling", "TestOnlyAFallThatShippingCannotExplainIsWrittenOff"},
 	"bucket_short":         {"it lasts while the bucket's count is short", "internal/stock/reselling", "TestNoUnitIsAddedToABucketThatIsShort"},
 	"withdrawal_waits":     {"it ends when the withdrawal can be served", "internal/stock/reselling", "TestAWithdrawalDrawsOnEveryOpenBucket"},
 	"unknown_order_status": {"mapping the status ends it", "internal/stock/reselling", "TestAnOrderOfUnknownStatusChangesNoStock"},

@@ -741,8 +741,9 @@ offers_too_many:
   zh: 退回这些库存后，Redis 的可售数量会多于商城剩余库存
   steps:
     - en: >-
+        If shipping lowers `total` and `sold`, make sure that `seckill.order_evidence` calls shipped orders active, let the stock view show only `free`, and do nothing else.
         If the shop's total is wrong, correct it. Otherwise make Redis follow it: `reconciler scope supply {version} --follow --reason "why"`.
-      zh: 如果商城库存总量有误，请修正；如果无误，请让 Redis 跟随：`reconciler scope supply {version} --follow --reason "理由"`。
+      zh: 如果发货会同时调低 `total` 和 `sold`，请确认 `seckill.order_evidence` 把已发货订单标为有效，并让库存视图改为只提供 `free`，无需其他操作。如果商城库存总量有误，请修正；如果无误，请让 Redis 跟随：`reconciler scope supply {version} --follow --reason "理由"`。
 unknown_order_status:
   en: an order has a status that the view does not map
   zh: 有订单的状态在视图中没有对应关系

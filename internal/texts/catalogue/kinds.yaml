@@ -1588,6 +1588,25 @@ returns_waiting:
     en: These units stay unsold. If the counter is below the order count, the shop can also oversell.
     zh: 这部分库存会少卖；若计数低于订单数，商城还可能超卖。
 
+returns_waiting/offers_too_many:
+  title:
+    en: Reselling waits, because the shop's total lacks units of cancelled orders
+    zh: 商城库存总量少了已取消订单的库存，库存退回正在等待
+  means:
+    en: >-
+      The shop's total has fallen, and the daemon may not write the units off automatically: they are too many, or the orders
+      could be shipped ones that the order view calls inactive. Returning those would tell paid buyers that they are cancelled.
+      Until this is resolved, no units of this version are returned.
+    zh: 商城的库存总量减少了，但守护进程不能自动报损：数量太多，或者这些订单可能已经发货，只是被订单视图标为无效。退回这类订单的库存，已付款的用户会被告知订单已取消。在此期间该版本不退回任何库存。
+  steps:
+    - en: >-
+        If the units are gone and the orders are really cancelled, you can also approve: `reconciler task approve {task} --reason
+        "why"`. Redis then gives up the missing units, and returns resume.
+      zh: 如果这些库存确已损耗，订单也确已取消，也可以直接批准：`reconciler task approve {task} --reason "理由"`。Redis 会撤回缺少的件数，库存退回随即恢复。
+  wait:
+    en: Waiting is safe. The units of cancelled orders stay unsold.
+    zh: 可以等，只是已取消订单的库存会少卖。
+
 returns_waiting/sold_above_orders:
   means:
     en: >-
