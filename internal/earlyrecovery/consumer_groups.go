@@ -13,7 +13,7 @@ import (
 type Consumers interface {
 	// Groups reads each pair of topic and consumer group, always in the same order.
 	Groups(ctx context.Context) []worker.Group
-	// GroupOf is the place of an activity's group among those.
+	// GroupOf is the index of an activity's group among those.
 	GroupOf(activityID string) int
 }
 
@@ -91,10 +91,13 @@ func (h *groupHistory) follow(g *worker.Group, now time.Time) {
 	}
 }
 
-// of returns an activity's group and its place, or -1 if groups are not read.
+// noGroup is the index of every activity's group if the walk has no [Consumers].
+const noGroup = -1
+
+// of returns an activity's group and its index.
 func (w *groupWatch) of(from Consumers, activityID string) (int, worker.Group) {
 	if from == nil {
-		return -1, worker.Group{}
+		return noGroup, worker.Group{}
 	}
 	i := from.GroupOf(activityID)
 	return i, w.last[i]

@@ -19,32 +19,46 @@ func (h *Hints) Resend(ctx context.Context) *worker.Tally {
 
 	h.refresh(ctx, tally)
 
-	// The fencer's poll wakes the hints, so a reservation is listed up to two runs late. Its hash then has the exact time.
-	minAge := policy.HintDelay().Resend() - 2*h.Every
-	beforeMS := h.backlogs.searchBefore(ctx, h.Walk.Consumers, h.undecided.unanswered(minAge))
-
-	due := h.permitted(ctx, h.undecided.dueUnanswered(minAge, beforeMS), tally)
-	if len(due) == 0 {
+	candidates := h.resendCandidates(ctx, policy.HintDelay().Resend(), tally)
+	if len(candidates) == 0 {
 		return tally
 	}
 
-	due = due[max(len(due)-h.Walk.Limits.Batch, 0):] // the youngest, because the walk has the others
-	h.undecided.attemptSearches(due)
+	h.undecided.attemptSearches(candidates) // a pause follows for each, in case a step below fails
 
-	absent := h.findAbsent(ctx, h.worthSearching(h.read(ctx, due, tally)))
+	due := h.keepDue(h.read(ctx, candidates, tally))
+	absent := h.findAbsent(ctx, due)
 	h.actor().act(ctx, h.decideAbsent(ctx, absent, tally), tally)
 
 	return tally
 }
 
-// worthSearching returns the reservations whose resend is due. It postpones or ends the search for the others.
-func (h *Hints) worthSearching(inputs []reservation.Input) (due []reservation.Input) {
+// resendCandidates returns a batch of unanswered reservations that may have been sent that long ago. It leaves out those
+// that are probably in a consumer's backlog, or that a hold, a pause or the mode protects.
+func (h *Hints) resendCandidates(ctx context.Context, delay time.Duration, tally *worker.Tally) []reservation.Ref {
+	// The hints know only when they first listed a reservation. That is up to two runs after it was made: one for the
+	// fencer's poll to wake them, and one of their own.
+	listedFor := delay - 2*h.Every
+
+	backlogStartMS := h.backlogs.searchBefore(ctx, h.Walk.Consumers, h.undecided.unanswered(listedFor))
+	candidates := h.permitted(ctx, h.undecided.dueUnanswered(listedFor, backlogStartMS), tally)
+
+	// They are sorted oldest first. The batch takes the youngest, because the walk gets to the others sooner.
+	surplus := max(len(candidates)-h.Walk.Limits.Batch, 0)
+
+	return candidates[surplus:]
+}
+
+// keepDue returns the reservations whose resend is due by the exact times in their hashes. It postpones or ends the
+// search for the others.
+func (h *Hints) keepDue(inputs []reservation.Input) (due []reservation.Input) {
 	for _, in := range inputs {
 		r := &in.Member.Reservation
 
 		switch atMS, resends := in.EarlyResendMS(in.Policy.HintDelay()); {
 		case r.Status.Unsent() && in.NowMS < r.ExpiresAtMS:
-			// A young one is about to be marked by its gateway. An old one waits for the scanner, maybe through an outage.
+			// No send is on record. A gateway is about to record that of a young one, while an old one waits for the scanner,
+			// maybe through an outage. So the pause grows with the age.
 			age := time.Duration(in.NowMS-r.ReservedAtMS) * time.Millisecond
 			h.undecided.searchIn(in.Member.ID, min(age, in.Policy.Settle))
 		case !resends:
@@ -76,7 +90,7 @@ func (h *Hints) findAbsent(ctx context.Context, inputs []reservation.Input) (abs
 	return absent
 }
 
-// decideAbsent reads both stores again, because a search takes time.
+// decideAbsent returns the resends of the absent messages. A search takes time, so it reads Redis and PostgreSQL again.
 func (h *Hints) decideAbsent(ctx context.Context, absent []reservation.Input, tally *worker.Tally) []worker.Case {
 	searched := make(map[string]*reservation.Input, len(absent))
 	for i := range absent {
@@ -92,7 +106,7 @@ func (h *Hints) decideAbsent(ctx context.Context, absent []reservation.Input, ta
 		if walkResends(in) {
 			h.undecided.endSearch(in.Member.ID)
 		} else if in.Orders.State == reservation.OrderNone {
-			in.NowMS = before.NowMS // the search says nothing about a send since then
+			in.NowMS = before.NowMS // judged at the time of the search, a message that was sent since then is not due
 			lost = append(lost, in)
 		}
 	}
@@ -101,7 +115,7 @@ func (h *Hints) decideAbsent(ctx context.Context, absent []reservation.Input, ta
 }
 
 // walkResends reports whether an absent message is now the walk's, so that the two feeds do not both send it.
-// The walk does not search for the messages of POP consumers, whose evidence asks for a probe. Those stay the hints'.
+// The walk never searches for a POP consumer's messages, so those stay the hints'. Their evidence has Probing set.
 func walkResends(in reservation.Input) bool {
 	atMS, resends := in.EarlyResendMS(in.Policy.WalkDelay())
 	return resends && atMS <= in.NowMS && in.Messages.Probing == reservation.NoProbe

@@ -10,6 +10,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// This file finds out what each buyer without an answer waits for. A search of RocketMQ is expensive, so a round of the
+// walk first tries [round.explain]. It searches for the rest, and [round.searched] reads the result. [round.note] records either.
+
 // usualWait is how long a buyer may be without an answer before the walk asks why.
 const usualWait = 30 * time.Second
 
@@ -27,24 +30,29 @@ const (
 // buyer is what a reservation without a claim waits for.
 type buyer struct {
 	cause      string
-	why        string // of [worker.WaitUnknown]: the cause of the evidence
-	group      int
+	why        string // with [worker.WaitUnknown]: why RocketMQ's evidence is unknown
+	group      int    // with [worker.WaitQueued]: the index of its consumer group
 	waited     time.Duration
 	left       time.Duration // until the reservation expires
-	stuck      bool          // see [reservation.Input.Stuck]
+	stuck      bool          // it expired more than fencer.escalate_after ago
 	unanswered worker.Unanswered
+	search     lastSearch // zero unless a search has found the cause
+}
 
-	// The result of a search holds until untilMS, and only while the message is not sent again.
-	untilMS, attemptMS int64
-	passed             int64 // the sum of the group's offsets at that search
-	resendMS           int64 // when the early resend needs another search; 0: never
+// lastSearch tells later rounds for how long they may reuse the cause that a search has found. Its times are Redis's.
+type lastSearch struct {
+	validUntilMS int64
+	sentMS       int64 // the message's last send attempt; another one voids the result
+	groupOffsets int64 // their sum; once it changes, a queued message may have been consumed
+	resendAtMS   int64 // when the early resend is due, which needs a fresh search; 0: never
 }
 
 func (b buyer) waits() bool { return b.cause != declined && b.cause != delivered }
 
 // note records a buyer for the round's result.
 func (r *round) note(in *reservation.Input, b buyer) {
-	if in.Member.Reservation.Repeated() { // wherever its copy is: see [worker.UnansweredOf]
+	// A consumed message that was sent once more stays declined wherever its copy is, so the copy hides no faulty consumer.
+	if in.Member.Reservation.Repeated() {
 		b.cause = declined
 	}
 
@@ -52,8 +60,8 @@ func (r *round) note(in *reservation.Input, b buyer) {
 	b.stuck = in.Stuck()
 	b.left = time.Duration(in.Member.Reservation.ExpiresAtMS-in.NowMS) * time.Millisecond
 
+	// The input has message evidence only if this round has searched for it, so the cause stands in for that.
 	b.unanswered = worker.UnansweredOf(in)
-	// The input lacks message evidence unless this round has searched for it.
 	b.unanswered.Consumed = b.cause == declined
 	b.unanswered.Queued = b.cause == worker.WaitQueued
 	b.unanswered.Unread = b.cause == worker.WaitUnknown
@@ -68,84 +76,90 @@ func (r *round) explain(ctx context.Context, in *reservation.Input) (_ buyer, ex
 		return buyer{cause: worker.WaitUnsent}, true
 	}
 
-	if res.Repeated() && !in.EarlySendBlocked {
+	if res.Repeated() && !in.EarlySendBlocked { // if no broker took the copy, sending it again needs a search
 		return buyer{cause: declined}, true
 	}
 
 	before := r.buyers[refOf(in)]
 
-	valid := r.stillValid(before, in)
-	if valid && !before.waits() {
+	reusable := r.mayReuse(before.search, in)
+	if reusable && !before.waits() {
 		return before, true
 	}
 
-	switch i, g := r.group(ctx, in.Member.Scope.ActivityID); {
-	case g.Unread != "":
-		return buyer{cause: worker.WaitUnknown, why: g.Unread}, true
-	case r.queued(in, i, g):
-		return buyer{cause: worker.WaitQueued, group: i}, true
-	case g.Opaque:
+	switch index, group := r.group(ctx, in.Member.Scope.ActivityID); {
+	case group.Unread != "":
+		return buyer{cause: worker.WaitUnknown, why: group.Unread}, true
+	case r.queued(in, index, group):
+		return buyer{cause: worker.WaitQueued, group: index}, true
+	case group.Opaque: // it consumes by POP
 		return buyer{cause: delivered}, true
 	default:
-		mayHaveLeftQueue := before.cause == worker.WaitQueued && (i < 0 || before.passed != g.Passed)
-		return before, valid && !mayHaveLeftQueue
+		mayHaveMoved := index == noGroup || before.search.groupOffsets != group.Passed
+		mayHaveLeftQueue := before.cause == worker.WaitQueued && mayHaveMoved
+
+		return before, reusable && !mayHaveLeftQueue
 	}
 }
 
-// group returns an activity's consumer group and its place. A round reads the offsets once, when it first needs them.
+// group returns an activity's consumer group and its index, or [noGroup]. A round reads the offsets once, when it first needs them.
 func (r *round) group(ctx context.Context, activityID string) (int, worker.Group) {
-	if !r.asked {
+	if !r.groupsRead {
 		r.groups.refresh(ctx, r.Consumers, 0)
-		r.asked = true
+		r.groupsRead = true
 	}
 
 	return r.groups.of(r.Consumers, activityID)
 }
 
-// stillValid reports whether the result of an earlier search is still good enough.
-func (r *round) stillValid(b buyer, in *reservation.Input) bool {
-	resendDue := b.resendMS > 0 && in.NowMS >= b.resendMS && !r.onlyMeasures(in.Member.Scope)
-	return in.NowMS < b.untilMS && b.attemptMS == in.Member.Reservation.LastAttemptMS() && !resendDue
+// mayReuse reports whether the result of an earlier search spares this round another.
+func (r *round) mayReuse(s lastSearch, in *reservation.Input) bool {
+	sentAgain := s.sentMS != in.Member.Reservation.LastAttemptMS()
+	resendDue := s.resendAtMS > 0 && in.NowMS >= s.resendAtMS && !r.onlyMeasures(in.Member.Scope)
+
+	return in.NowMS < s.validUntilMS && !sentAgain && !resendDue
 }
 
-// queued reports whether the group's offsets alone put the message into its backlog. Without an mq_position, a
-// message is presumed to be there unless it had settled before the oldest waiting one was stored. Such presumptions are
-// counted for [groupWatch.doubt].
-func (r *round) queued(in *reservation.Input, i int, g worker.Group) bool {
-	if g.Lag == 0 {
+// queued reports whether the group's offsets alone put the message into its backlog.
+//
+// Without an mq_position, it presumes so for any message that may be as new as the backlog's oldest. It counts those
+// messages. If the backlog is too short to hold them all, the group is doubted, and the next round searches for them.
+func (r *round) queued(in *reservation.Input, index int, group worker.Group) bool {
+	if group.Lag == 0 {
 		return false
 	}
 
 	res := in.Member.Reservation
-	if awaits, known := g.Awaits(res.Position); known {
+	if awaits, known := group.Awaits(res.Position); known {
 		return awaits
 	}
 
-	if res.LastAttemptMS()+in.Policy.Settle.Milliseconds() < g.OldestMS {
+	storedByMS := res.LastAttemptMS() + in.Policy.Settle.Milliseconds()
+	if storedByMS < group.OldestMS {
 		return false
 	}
 
-	r.presumed[i]++
-	return !r.groups.doubted[i]
+	r.presumed[index]++
+
+	return !r.groups.doubted[index]
 }
 
-// searched tells what a buyer waits for, by fresh evidence, and for how long that finding holds.
+// searched tells what a buyer waits for, by the message evidence that this round has just gathered.
 func (r *round) searched(in *reservation.Input) buyer {
-	p := in.Policy
-	i, g := r.groups.of(r.Consumers, in.Member.Scope.ActivityID)
-	b := buyer{untilMS: in.NowMS + p.Recheck.Milliseconds(), attemptMS: in.Member.Reservation.LastAttemptMS(), passed: g.Passed}
+	index, group := r.groups.of(r.Consumers, in.Member.Scope.ActivityID)
+
+	b := buyer{search: lastSearch{
+		validUntilMS: validUntilMS(in), sentMS: in.Member.Reservation.LastAttemptMS(), groupOffsets: group.Passed, resendAtMS: resendAtMS(in),
+	}}
 
 	switch in.Messages.State {
 	case reservation.MessageConsumed:
 		b.cause = declined
-		b.untilMS = math.MaxInt64
 	case reservation.MessagePending:
 		b.cause = worker.WaitQueued
-		b.group = i
-		b.untilMS = in.NowMS + p.BackoffMax.Milliseconds()
+		b.group = index
 	case reservation.MessageDead:
 		b.cause = worker.WaitDead
-		b.untilMS = in.NowMS + p.BackoffMax.Milliseconds()
 	case reservation.MessageRetrying:
 		b.cause = worker.WaitRetrying
 	case reservation.MessageAbsent:
@@ -155,16 +169,37 @@ func (r *round) searched(in *reservation.Input) buyer {
 		b.why = cmp.Or(in.Messages.Cause, "messages_not_read")
 	}
 
-	switch _, atMS, resends := reservation.PlanEarly(*in, p.WalkDelay()); {
-	case resends && in.NowMS < atMS:
-		b.resendMS = atMS
-	case resends: // it is made now, unless a hold or a sanity check prevents that
-		b.resendMS = in.NowMS + p.Recheck.Milliseconds()
-	}
-
-	if settledMS := b.attemptMS + p.Settle.Milliseconds(); in.NowMS < settledMS { // a copy may still be on its way
-		b.untilMS = min(b.untilMS, settledMS)
-	}
-
 	return b
+}
+
+// validUntilMS is when fresh message evidence becomes outdated. The less likely a state is to change, the later that is.
+func validUntilMS(in *reservation.Input) int64 {
+	untilMS := in.NowMS + in.Policy.Recheck.Milliseconds()
+
+	switch in.Messages.State {
+	case reservation.MessageConsumed:
+		untilMS = math.MaxInt64
+	case reservation.MessagePending, reservation.MessageDead:
+		untilMS = in.NowMS + in.Policy.BackoffMax.Milliseconds()
+	default:
+	}
+
+	settledMS := in.Member.Reservation.LastAttemptMS() + in.Policy.Settle.Milliseconds()
+	if in.NowMS < settledMS { // a copy may still be on its way
+		return min(untilMS, settledMS)
+	}
+
+	return untilMS
+}
+
+// resendAtMS is when a later round must search again to make the early resend, or 0 if the evidence calls for none.
+func resendAtMS(in *reservation.Input) int64 {
+	switch _, atMS, resends := reservation.PlanEarly(*in, in.Policy.WalkDelay()); {
+	case !resends:
+		return 0
+	case in.NowMS < atMS:
+		return atMS
+	default: // this round makes it, unless a hold or a sanity check prevents that
+		return in.NowMS + in.Policy.Recheck.Milliseconds()
+	}
 }

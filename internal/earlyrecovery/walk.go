@@ -75,11 +75,12 @@ type round struct {
 	readOnly map[reservation.Scope]bool
 	found    map[reservation.Ref]buyer
 	presumed map[int]int64 // by group: messages that count as queued only for their age
-	asked    bool          // the groups were read
 	complete bool          // every reservation was seen
 	measures func() bool   // whether the mode or a setting lets the round only measure
 	missing  *worker.Tally // the tasks for orders that have disappeared
 	done     *worker.Tally // the actions; it is separate, so that a failed one does not make the round incomplete
+
+	groupsRead bool
 }
 
 func (w *Walk) walk(ctx context.Context, in worker.Workable, tally *worker.Tally) *round {
