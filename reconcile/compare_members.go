@@ -327,6 +327,9 @@ func (v view) postgres() map[string]any {
 	return out
 }
 
+// causeUnnumbered is that of an order whose number Redis merely lacks. In some shops that is every order.
+const causeUnnumbered = "unnumbered"
+
 // judgeNumber compares the number of a reservation's one order with those that
 // its hash and its claim have noted.
 func judgeNumber(v view) []contradiction {
@@ -340,7 +343,13 @@ func judgeNumber(v view) []contradiction {
 	if len(noted) == 0 {
 		return nil
 	}
-	return []contradiction{v.found(CheckOrderRenumbered, "renumbered", "the order's number is "+v.evidence.OrderID+" now; "+strings.Join(noted, ", "))}
+
+	cause := "renumbered"
+	if v.state.Reservation.OrderID == "" && !v.claimHasOldNumber() {
+		cause = causeUnnumbered
+	}
+
+	return []contradiction{v.found(CheckOrderRenumbered, cause, "the order's number is "+v.evidence.OrderID+" now; "+strings.Join(noted, ", "))}
 }
 
 func (v view) claimHasOldNumber() bool {

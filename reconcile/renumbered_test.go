@@ -3,6 +3,7 @@
 package reconcile_test
 
 import (
+	"maps"
 	"testing"
 
 	"github.com/seckill/reconciler/reconcile"
@@ -79,6 +80,51 @@ func TestAnEmptyNumberIsFilledFromTheOrder(t *testing.T) {
 		hash := s.stocks.MemberStates(t.Context(), []reconcile.MemberQuery{{Ref: reconcile.Ref{Scope: b.scope, ID: b.id}}})[0].Reservation
 		if hash.OrderID != want {
 			t.Errorf("reservation %d has the number %q, want %q", i, hash.OrderID, want)
+		}
+	}
+}
+
+// A consumer may mark every order without its number.
+func TestEmptyNumbersFloodNoReportAndDelayNoRepair(t *testing.T) {
+	s := one(t, 1)
+	unnumbered := s.reserve(9)
+	s.order(unnumbered...)
+	s.finish(unnumbered...)
+
+	for _, b := range unnumbered {
+		s.do("hset", b.scope.ReservationKey(b.id), "order_id", "")
+	}
+
+	if found := s.run(s.deep()); len(found.Findings) > 0 {
+		t.Errorf("a run without repairs lists %+v", found.Findings)
+	}
+
+	behind := s.reserve(3)
+	s.order(behind...)
+
+	const limit = 4
+
+	o := s.deep()
+	o.Repair = approved()
+	o.Repair.Max = limit
+
+	for run, want := range []map[string]int{
+		{reconcile.CheckStatusBehind: 3, reconcile.CheckOrderRenumbered: 1},
+		{reconcile.CheckOrderRenumbered: 4},
+		{reconcile.CheckOrderRenumbered: 4},
+		{},
+	} {
+		report := s.run(o)
+		done := map[string]int{}
+
+		for _, f := range report.Findings {
+			if f.Repair.State == reconcile.RepairStateDone {
+				done[f.Check]++
+			}
+		}
+
+		if left := report.Summary[reconcile.CheckOrderRenumbered]; !maps.Equal(done, want) || left > limit {
+			t.Errorf("run %d repairs %v and lists %d more, want %v", run, done, left, want)
 		}
 	}
 }

@@ -208,46 +208,52 @@ func (p *repairer) wasRecreated(ctx context.Context, ref Ref) bool {
 }
 
 // share applies the limit of repairs. Steps and SKUs take turns, so that a flood in one does not starve the
-// others.
+// others. Empty order numbers get what is left.
 func (p *repairer) share(planned [][]*item) {
-	var groups [][]*item
-	total := 0
+	var groups [][]*Finding
+	var fills []*Finding
+
 	for turn, step := range planned {
-		if p.options.UnlimitedRestores && taskkind.Turn(turn).Restores() {
-			for _, it := range step {
-				it.finding.Repair.State = RepairStatePlanned
-			}
-			continue
-		}
 		at := map[skuName]int{}
+
 		for _, it := range step {
-			sku := skuName{it.finding.Scope.ActivityID, it.finding.Scope.SKUID}
-			if _, known := at[sku]; !known {
-				at[sku] = len(groups)
-				groups = append(groups, nil)
-			}
-			groups[at[sku]] = append(groups[at[sku]], it)
-		}
-		total += len(step)
-	}
-	left := total
-	if p.options.Max > 0 {
-		left = min(left, p.options.Max)
-	}
-	for turn := 0; total > 0; turn++ {
-		for _, group := range groups {
-			if turn >= len(group) {
-				continue
-			}
-			total--
-			if f := group[turn].finding; left > 0 {
-				left--
+			switch f := it.finding; {
+			case p.options.UnlimitedRestores && taskkind.Turn(turn).Restores():
 				f.Repair.State = RepairStatePlanned
-			} else {
-				f.skip("the run has reached its limit of repairs")
+			case f.cause == causeUnnumbered:
+				fills = append(fills, f)
+			default:
+				sku := skuName{f.Scope.ActivityID, f.Scope.SKUID}
+				if _, known := at[sku]; !known {
+					at[sku] = len(groups)
+					groups = append(groups, nil)
+				}
+
+				groups[at[sku]] = append(groups[at[sku]], f)
 			}
 		}
 	}
+
+	for i, f := range append(inTurns(groups), fills...) {
+		if p.options.Max > 0 && i >= p.options.Max {
+			f.skip("the run has reached its limit of repairs")
+		} else {
+			f.Repair.State = RepairStatePlanned
+		}
+	}
+}
+
+// inTurns lists the first finding of each group, then the second of each, and so on.
+func inTurns(groups [][]*Finding) (findings []*Finding) {
+	for turn := 0; len(groups) > 0; turn++ {
+		for _, group := range groups {
+			findings = append(findings, group[turn])
+		}
+
+		groups = slices.DeleteFunc(groups, func(group []*Finding) bool { return len(group) == turn+1 })
+	}
+
+	return findings
 }
 
 func (f *Finding) skip(why string) {

@@ -78,6 +78,7 @@ type setPass struct {
 	noTTL    []contradiction // keys of the scopes themselves that never expire
 	kept     map[checkIn]int // suspects of the first round
 	beyond   map[checkIn]int // suspects beyond maxSuspects
+	fills    int             // suspects whose empty order number may be filled in
 	done     int64           // members looked at
 	walked   *walked
 	cut      map[skuName]bool // SKUs whose walk ran out of time
@@ -193,6 +194,9 @@ func (p *setPass) note(found []contradiction, of suspects) {
 		if c.check == CheckCancelledHoldsStock && !p.takeStranded(c.scope) {
 			continue
 		}
+		if c.cause == causeUnnumbered && !p.takeFill() {
+			continue
+		}
 		in := checkIn{c.check, c.scope}
 		if p.kept[in] == maxSuspects {
 			p.beyond[in]++
@@ -216,6 +220,19 @@ func (p *setPass) takeStranded(scope reservation.Scope) bool {
 		p.stranded[scope.VersionID()]--
 	}
 	return left > 0 || !rolled
+}
+
+// takeFill reports whether the run may fill in one more empty order number. Such a number is no fault, so only a deep
+// run that repairs lists any, and no more than it may repair.
+func (p *setPass) takeFill() bool {
+	repair := p.options.Repair
+	if !p.options.Deep || repair == nil {
+		return false
+	}
+
+	p.fills++
+
+	return repair.Max <= 0 || p.fills <= repair.Max
 }
 
 // findKeysWithoutTTL finds keys of the scopes themselves that never expire.
@@ -328,8 +345,11 @@ func (p *setPass) updateStreaks(at origin, found []contradiction) {
 	open := p.suspects[at].open
 	now := map[aspect]contradiction{}
 	for _, c := range found {
-		if p.reports(c) {
-			now[aspect{c.check, c.subject}] = c
+		key := aspect{c.check, c.subject}
+		passedOver := c.cause == causeUnnumbered && open[key] == nil // by [setPass.takeFill]
+
+		if p.reports(c) && !passedOver {
+			now[key] = c
 		}
 	}
 	for key := range open {

@@ -26,17 +26,8 @@ func TestCheckFindsTheOrdersAndWhatIsWrong(t *testing.T) {
 			s := open(t, stacktest.Shared(t), b, 100)
 			sold := s.sell(12)
 			s.exec(s.cancelSQL, sold[1].ID)
-
-			// An empty number in Redis is a note, which leaves the verdict alone.
-			var unnumbered []string
-			if b.tellsNone {
-				for _, r := range sold {
-					unnumbered = append(unnumbered, "order_renumbered "+r.ID)
-				}
-			}
-
 			report, said := s.check(0)
-			s.wantFindings(report, unnumbered...)
+			s.wantFindings(report)
 			s.wantSaid(said, "No units are leaked.\nEvery order has its unit.\nNo buyers are waiting", "Found the orders in "+b.found+"\n", "Every order was counted as active")
 			if strings.Contains(said, "may be ") && strings.Contains(said, "which was chosen") || strings.Contains(said, "example.com") {
 				t.Errorf("it doubts, or shows a buyer's address:\n%s", said)
@@ -48,10 +39,8 @@ func TestCheckFindsTheOrdersAndWhatIsWrong(t *testing.T) {
 			leaked := undecided[at]
 			s.leak(leaked)
 			s.lose(sold[0])
-			unnumbered = slices.DeleteFunc(unnumbered, func(finding string) bool { return strings.HasSuffix(finding, sold[0].ID) })
-
 			report, said = s.check(2, "--cancelled", b.cancelled)
-			s.wantFindings(report, append(unnumbered, "leaked_reservation "+leaked.ID, "lost_reservation "+sold[0].ID, "cancelled_order_holds_stock "+sold[1].ID)...)
+			s.wantFindings(report, "leaked_reservation "+leaked.ID, "lost_reservation "+sold[0].ID, "cancelled_order_holds_stock "+sold[1].ID)
 			s.wantSaid(said, append(shownInAdoptionGuide(t), "1 unit is leaked", "1 order has no unit", "7 buyers are waiting", "Next: send the message", "1 cancelled order still holds")...)
 			if report.Overdue() != 7 || len(report.Summary)+len(report.NotMade) != len(reconcile.Checks()) || report.NotMade[reconcile.CheckOrderWithoutClaim] == "" {
 				t.Errorf("%d overdue, made %v, not made %v", report.Overdue(), report.Summary, report.NotMade)
