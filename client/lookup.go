@@ -31,6 +31,10 @@ type Query struct {
 	// may still become an order, so a lookup by either id asks [Options].Orders even if Redis has stored a refusal.
 	// It shares the same queries, and the error is a [*BusyError] if they fail.
 	WasQueued bool
+	// PreferOrder replaces [StateReleasing] or [StateReleased] by the user's active order in the same version, if
+	// [Options].Orders shows one. If Redis loses a click's reservation, the user can reserve again, and the shop then rejects
+	// one of the two. It needs UserID and either id, and shares the same queries. If they fail, the release stands.
+	PreferOrder bool
 }
 
 // Source says where a lookup found its answer.
@@ -119,9 +123,9 @@ func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 	case errors.Is(err, ErrNotFound):
 		return g.afterNothing(ctx, s)
 	case err == nil && found.State == StateQueued:
-		return g.checkQueued(ctx, s), nil
+		return g.preferOrder(ctx, s, g.checkQueued(ctx, s)), nil
 	case err == nil:
-		return g.checkOrder(ctx, s), nil
+		return g.preferOrder(ctx, s, g.checkOrder(ctx, s)), nil
 	case errors.Is(err, errBucketMissing) && g.o.Orders == nil:
 		err = fmt.Errorf("%w; %w", err, errNeedsOrders)
 	case errors.Is(err, errBucketMissing) && q.byUser():

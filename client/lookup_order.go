@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"errors"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 )
 
 // checkOrder takes the number of an order that Redis shows from the order itself, and applies [Query].CheckOrder.
@@ -25,6 +27,31 @@ func (g *Gateway) checkOrder(ctx context.Context, s *search) Found {
 	}
 
 	found.OrderID = read.orderNumber(found.ReservationID, found.OrderID)
+
+	return found
+}
+
+// preferOrder applies [Query].PreferOrder. One read is enough, because a shop rejects a second order only after the first
+// has committed. An order in another version does not count: rejecting its buyer is the usual end of such a click.
+func (g *Gateway) preferOrder(ctx context.Context, s *search, found Found) Found {
+	q := s.query
+
+	released := found.State == StateReleasing || found.State == StateReleased
+	if !released || !q.PreferOrder || q.UserID == "" || g.o.Orders == nil {
+		return found
+	}
+
+	read := &pollRead{buyer: &claims.Buyer{ActivityID: q.ActivityID, SKUID: q.SKUID, UserID: q.UserID}, askedOnce: true}
+	if !g.polls.do(ctx, read) {
+		return found
+	}
+
+	byUser := newSearch(Query{ActivityID: q.ActivityID, SKUID: q.SKUID, UserID: q.UserID}, s.versions)
+	for _, order := range g.lostOrders(ctx, byUser, read) {
+		if order.sale.Version == found.Scope.Version {
+			return order.found
+		}
+	}
 
 	return found
 }

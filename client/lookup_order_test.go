@@ -80,3 +80,37 @@ func TestARefusalOfAQueuedRequestNeedsPostgres(t *testing.T) {
 	s.wantReply(down, q, repliedBusy)
 	s.awaitReply(s.gateway(s.rdb, client.Options{Orders: s.owner}), q, repliedBusy, "SOLD_OUT stop final")
 }
+
+// A shop rejects the buyers of an earlier round as a matter of course, and they must hear of it.
+func TestOnlyAnOrderInTheSameVersionReplacesARelease(t *testing.T) {
+	t.Parallel()
+
+	s := shopOfTwoRounds(t)
+	healthy := s.selling(1, client.Options{Orders: s.owner})
+	down := s.selling(1, client.Options{Orders: saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t))})
+
+	for version, want := range []client.State{client.StateReleased, client.StateOrderCreated} {
+		buyer := s.newBuyer()
+		released := s.hold(1, buyer, "RELEASED")
+
+		other := s.click(buyer)
+		other.RequestID = "other-" + buyer
+
+		ordered, err := s.only[version].Reserve(t.Context(), other)
+		s.must(err)
+		_, err = s.order(reservation.NewOrderMessage(ordered.Reservation), "o-"+buyer)
+		s.must(err)
+
+		for _, q := range []client.Query{s.byRequest(buyer), s.byID(buyer, released)} {
+			s.wantReply(healthy, q, "RELEASED stop final")
+
+			q.PreferOrder = true
+			s.wantReply(down, q, "RELEASED stop final")
+
+			stacktest.Await(t, "the buyer hears "+string(want), func() bool {
+				found, err := healthy.Lookup(t.Context(), q)
+				return err == nil && found.State == want
+			})
+		}
+	}
+}

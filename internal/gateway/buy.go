@@ -41,7 +41,7 @@ func parseClick(body []byte) (c click, err error) {
 }
 
 func (c *click) query() client.Query {
-	q := client.Query{ActivityID: c.ActivityID, SKUID: c.SKUID, UserID: c.UserID, WasQueued: c.seeks()}
+	q := client.Query{ActivityID: c.ActivityID, SKUID: c.SKUID, UserID: c.UserID, WasQueued: c.seeks(), PreferOrder: true}
 	if c.earlier == "" {
 		q.RequestID = c.RequestID
 		return q
@@ -97,6 +97,9 @@ func (b *backend) buy(ctx context.Context, c *click) (reply client.Reply, err er
 	}
 
 	reply, err = b.reserve(ctx, c.Request)
+	if reply.Code == string(client.StateReleasing) || reply.Code == string(client.StateReleased) {
+		return b.preferOrder(ctx, &c.Request, reply), err
+	}
 
 	// A click whose own reservation is lost first seeks its own order.
 	if lostOwn := c.lost && c.earlier == ""; lostOwn || reply.Code != codeAlreadyReserved {
@@ -106,4 +109,18 @@ func (b *backend) buy(ctx context.Context, c *click) (reply client.Reply, err er
 	c.progress = progress{step: stepPoll, setbacks: c.setbacks, earlier: reply.ReservationID}
 
 	return b.lookup(ctx, c.query())
+}
+
+// preferOrder gives a repeated purchase whose reservation was released the order that a poll would find.
+func (b *backend) preferOrder(ctx context.Context, r *client.Request, released client.Reply) client.Reply {
+	if b.options.Orders == nil {
+		return released
+	}
+
+	query := client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID, PreferOrder: true}
+	if found, _ := b.lookup(ctx, query); found.Code == string(client.StateOrderCreated) { // after an error, the release stands
+		return found
+	}
+
+	return released
 }

@@ -143,6 +143,53 @@ func TestAQueuedClickWhoseReservationIsLostSeeksItsOrder(t *testing.T) {
 	s.awaitBuy(resumed(sale.click(2), afterTheMinute), storedSoldOut)
 }
 
+func TestAClickThatIsRejectedForALostClicksOrderHearsOfThatOrder(t *testing.T) {
+	t.Parallel()
+
+	sale := onSale(t, 5)
+	db := sale.withOrders()
+	s := start(t, sale.settings)
+	again := strings.Replace(sale.click(1), `"r1"`, `"again"`, 1)
+
+	exec := func(sql string, args ...any) {
+		_, err := db.Exec(t.Context(), sql, args...)
+		must(t, err)
+	}
+
+	// A failover loses the first click's reservation, so the second click reserves too.
+	first := saletest.NewPurchase(sale.scope, "buyer-1", "r1")
+	first.ID = s.want(pathBuy, sale.click(1), buyQueued).ReservationID
+	must(t, sale.rdb.Del(t.Context(), sale.scope.ReservationKey(first.ID), sale.scope.UserKey("buyer-1"), sale.scope.RequestKey("r1")).Err())
+
+	second := s.want(pathBuy, again, buyQueued)
+	if second.ReservationID == first.ID {
+		t.Fatalf("the second click follows the first: %s", second.Body)
+	}
+
+	must(t, first.Order(t.Context(), db))
+	exec(`SELECT seckill.reject_reservation($1, 'one order per buyer')`, second.ReservationID)
+
+	hearsOfTheOrder := func(resume string) {
+		if h := s.awaitBuy(resumed(again, resume), buyOrdered); h.OrderID != "o-"+first.ID || h.ReservationID != first.ID {
+			t.Errorf("at %q: %s", resume, h.Body)
+		}
+	}
+
+	hearsOfTheOrder(second.Resume)
+
+	must(t, sale.rdb.HSet(t.Context(), sale.scope.ReservationKey(second.ReservationID), "status", "RELEASED").Err())
+	hearsOfTheOrder(second.Resume)
+	hearsOfTheOrder("retry")
+
+	const released = "200 RELEASED stop final"
+
+	s.want(pathLookup, again, released)
+
+	exec(`UPDATE shop.orders SET status = 'CANCELLED'`)
+	s.want(pathBuy, resumed(again, second.Resume), released)
+	s.want(pathBuy, resumed(again, "retry"), released)
+}
+
 func TestEveryRouteNamesTheOrdersOwnNumber(t *testing.T) {
 	t.Parallel()
 

@@ -20,6 +20,7 @@
 //	answers_test.go       what a buyer hears who retries and polls, across a roll and a rebuild
 //	not_found_test.go     when NOT_FOUND is final, for a poll that overtakes its purchase or reads a replica
 //	lost_click_test.go    what a queued buyer hears whose reservation Redis has lost
+//	second_click_test.go  what that buyer's second click hears when the shop rejects it
 //	sold_out_test.go      when a read may answer SOLD_OUT in place of the script
 //	transfers_test.go     units that move between two Redis nodes
 //	adjustments_test.go   stock that is added or withdrawn, beside a roll and an older daemon's recount
