@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"os/signal"
 	"syscall"
 
@@ -14,9 +13,6 @@ import (
 	"github.com/seckill/reconciler/internal/consumer"
 	"github.com/seckill/reconciler/internal/daemon/systemd"
 )
-
-// rejoinVariable tells a consumer that it has replaced one that left its group. It is no setting.
-const rejoinVariable = "SECKILL_CONSUMER_REJOINS"
 
 func newConsume(a *app) *cobra.Command {
 	return &cobra.Command{
@@ -43,13 +39,13 @@ func (a *app) consume(cmd *cobra.Command) error {
 	a.outliveLogReader()
 	a.configSearch = config.ConsumerFiles
 
-	loaded, err := a.settings(cmd)
+	loaded, err := a.consumerSettings(cmd)
 	if err != nil {
 		return err
 	}
 
 	run := consumer.Run
-	if os.Getenv(rejoinVariable) != "" {
+	if consumer.Rejoins() {
 		run = consumer.Rejoin
 	}
 
@@ -61,7 +57,7 @@ func (a *app) consume(cmd *cobra.Command) error {
 			return nil //nolint:nilerr // A signal has come meanwhile, and an exit leaves the group too.
 		}
 
-		err = replaceProcess()
+		err = consumer.ReplaceProcess(loaded.Config)
 	}
 
 	if err != nil {
@@ -71,15 +67,17 @@ func (a *app) consume(cmd *cobra.Command) error {
 	return nil
 }
 
-// replaceProcess closes the connections of RocketMQ's library, which cannot shut down. It keeps the process id, so a
-// service manager sees no exit. It returns only if it fails.
-func replaceProcess() error {
-	program, err := os.Executable()
-	if err != nil {
-		return fmt.Errorf("find this program, to run it again: %w", err)
+// consumerSettings are those of the process that this one has replaced, if there was one. They cannot be read again: a
+// pipe is empty by now, and a file may be half edited.
+func (a *app) consumerSettings(cmd *cobra.Command) (config.Loaded, error) {
+	loaded, inherited, err := consumer.TakeOver()
+
+	switch {
+	case err != nil:
+		return config.Loaded{}, &verdict{exitFailed, fmt.Errorf("the consumer cannot rejoin its group, so restart it: %w", err)}
+	case inherited:
+		return loaded, a.use(loaded)
+	default:
+		return a.settings(cmd)
 	}
-
-	err = syscall.Exec(program, os.Args, append(os.Environ(), rejoinVariable+"=1")) //nolint:gosec // It repeats its own command line.
-
-	return fmt.Errorf("run %s again: %w", program, err)
 }

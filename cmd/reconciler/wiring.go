@@ -23,16 +23,26 @@ func (a *app) settings(cmd *cobra.Command) (config.Loaded, error) {
 	if err != nil {
 		return config.Loaded{}, err
 	}
+
+	return loaded, a.use(loaded)
+}
+
+// use puts the settings in force, and sets up the log.
+func (a *app) use(loaded config.Loaded) error {
 	if err := a.setLevel(loaded.Config); err != nil {
-		return config.Loaded{}, err
+		return err
 	}
+
 	log, err := telemetry.NewLogger(tabular.Escaping(a.stderr), loaded.Config.Log.Format, &a.level)
 	if err != nil {
-		return config.Loaded{}, err
+		return err
 	}
+
 	slog.SetDefault(log)
-	a.current, a.loadedZone = loaded, nil
-	return loaded, nil
+	a.current = loaded
+	a.loadedZone = nil
+
+	return nil
 }
 
 func (a *app) setLevel(c config.Config) error {

@@ -3,6 +3,7 @@
 //
 // consumer.go joins and leaves the groups. scheduler.go decides which message is called next. copies.go remembers the
 // failed ones, and repeats.go finds room for them. orders.go makes a call, and waits out an outage. status.go reports.
+// replace.go starts the process again after it has left.
 package consumer
 
 import (
@@ -33,7 +34,7 @@ const (
 )
 
 // ErrMustLeave ends a consumer whose login, function or grant stays broken. As a member, it would keep its queues from
-// its peers and pass for a working consumer. The caller must replace the process with one that runs [Rejoin].
+// its peers and pass for a working consumer. The caller must call [ReplaceProcess], and then run [Rejoin].
 var ErrMustLeave = errors.New("the consumer must leave its group")
 
 type consumer struct {

@@ -3,7 +3,11 @@
 package consumer_test
 
 import (
+	"bytes"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -209,6 +213,67 @@ func TestSlowAConsumerThatCannotWorkLeavesItsGroup(t *testing.T) {
 			p.awaitReady()
 			s.awaitAll()
 			s.wantRetried(nil)
+			p.terminate()
+		})
+	}
+}
+
+func TestSlowAConsumerRejoinsWithoutItsFiles(t *testing.T) {
+	t.Parallel()
+
+	read := func(t *testing.T, name string) []byte {
+		t.Helper()
+
+		content, err := os.ReadFile(name)
+		must(t, err)
+
+		return content
+	}
+
+	for name, prepare := range map[string]func(*shop, *exec.Cmd) (meanwhile func() error){
+		"settings from a pipe": func(s *shop, cmd *exec.Cmd) func() error {
+			cmd.Args = append(cmd.Args, "--config", "/dev/stdin")
+			cmd.Stdin = bytes.NewReader(read(s.t, filepath.Join(s.dir, "consumer.yaml")))
+			cmd.Env = append(cmd.Env, "RECONCILER_CONSUMER_POSTGRES_URL="+s.loginURL)
+
+			return func() error { return nil }
+		},
+		"half-edited settings": func(s *shop, _ *exec.Cmd) func() error {
+			return func() error { return os.WriteFile(filepath.Join(s.dir, "consumer.yaml"), []byte("consumer: ["), 0o600) }
+		},
+		"a deleted binary": func(s *shop, cmd *exec.Cmd) func() error {
+			installed := filepath.Join(s.t.TempDir(), "reconciler")
+			s.succeeds(exec.CommandContext(s.t.Context(), "cp", cmd.Path, installed))
+			cmd.Path = installed
+
+			return func() error { return os.Remove(installed) }
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := openShop(t, stacktest.Shared(t))
+			cmd := s.command(nil, "consume")
+			meanwhile := prepare(s, cmd)
+
+			p := s.startCommand(cmd)
+			p.awaitReady()
+			must(t, meanwhile())
+
+			for range 2 { // the second time, it has inherited its settings itself
+				s.exec(`ALTER FUNCTION create_order RENAME TO gone`)
+				p.Await("it has left its group", func() bool { return s.members() == 0 })
+				s.send(stocked, 5)
+
+				s.exec(`ALTER FUNCTION gone RENAME TO create_order`)
+				p.awaitReady()
+				s.awaitAll()
+			}
+
+			if name := read(t, fmt.Sprintf("/proc/%d/comm", p.PID())); string(name) != "reconciler\n" {
+				t.Errorf("the process is now called %q", name)
+			}
+
 			p.terminate()
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"syscall"
@@ -24,8 +25,14 @@ type process struct {
 func (s *shop) start(settings ...string) *process {
 	s.t.Helper()
 
+	return s.startCommand(s.command(settings, "consume"))
+}
+
+func (s *shop) startCommand(cmd *exec.Cmd) *process {
+	s.t.Helper()
+
 	addr := stacktest.FreeAddr(s.t)
-	cmd := s.command(append(settings, "CONSUMER_METRICS_LISTEN="+addr), "consume")
+	cmd.Env = append(cmd.Env, "RECONCILER_CONSUMER_METRICS_LISTEN="+addr)
 	server := stacktest.StartServer(s.t, cmd)
 
 	return &process{Server: server, t: s.t, addr: addr, logFile: cmd.Stderr.(*os.File).Name()}

@@ -1,0 +1,45 @@
+package consumer
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/seckill/reconciler/internal/config"
+)
+
+// In a route, an empty tag or list of properties differs from a missing one.
+func TestAReplacementInheritsEverySetting(t *testing.T) {
+	t.Setenv(rejoinVariable, "")
+	t.Setenv(handoverVariable, "")
+
+	file := filepath.Join(t.TempDir(), "consumer.yaml")
+
+	err := os.WriteFile(file, []byte(`
+consumer: {postgres_url: "postgres://shop:secret@db/shop", connections: 3, metrics_listen: ""}
+rocketmq:
+  access_key: shop
+  secret_key: "<秘密>"
+  properties: {tenant: a}
+  routes: [{activities: [1], tag: "", properties: {}}, {activities: [2], topic: spring}]
+`), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	loaded, err := config.Load(config.Options{File: file, Environ: []string{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if err := handOver(loaded.Config); err != nil {
+		t.Fatal(err)
+	}
+
+	settings, inherited, err := TakeOver()
+	if diff := cmp.Diff(loaded.Config, settings.Config); err != nil || !inherited || !Rejoins() || diff != "" {
+		t.Errorf("inherited %t, %v:\n%s", inherited, err, diff)
+	}
+}
