@@ -1532,11 +1532,11 @@ missing_ttl:
 
 order_renumbered:
   title:
-    en: An order number has changed
-    zh: 订单号已变更
+    en: A recorded order number is missing or outdated
+    zh: 记录的订单号缺失或已过时
   means:
-    en: A buyer who looks up the order may see the old number. Stock is not affected.
-    zh: 用户查询时可能看到旧订单号。库存数量不受影响。
+    en: A buyer who looks up the order may see an old number, or none. Stock is not affected.
+    zh: 用户查询时可能看到旧订单号，或看不到订单号。库存数量不受影响。
   steps:
     - en: >-
         Update the order number: `reconciler reconcile --deep --repair`. If most numbers differ, none are updated,
