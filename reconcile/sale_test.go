@@ -153,9 +153,19 @@ func compensate(ctx context.Context, runner *lua.Runner, bookings []booking) err
 	}
 	pipeline := saletest.NewPipeline(runner)
 	for _, b := range bookings {
-		pipeline.Add(b.id, saletest.Releasing(b.scope, b.user))
+		pipeline.Add(b.id, b.releasing)
 	}
 	return pipeline.Run(ctx)
+}
+
+// releasing is the [saletest.Step] that gives the unit back.
+func (b booking) releasing(batch *lua.Batch, id string) func() error {
+	r := batch.Compensate(b.scope, lua.CompensateArgs{ReservationID: id, UserID: b.user, Reason: "test"})
+
+	return func() error {
+		reply, err := r.Get()
+		return saletest.Replied(reply, err, reply.Code == lua.CompensateReleased)
+	}
 }
 
 func (s *sale) exec(sql string, args ...any) {

@@ -90,18 +90,6 @@ func WalkingWithOrder(scope reservation.Scope, orderID string, statuses ...reser
 	return steps
 }
 
-// Releasing is the step that gives a reservation's unit back, as the compensator does.
-func Releasing(scope reservation.Scope, user string) Step {
-	return func(b *lua.Batch, id string) func() error {
-		r := b.Compensate(scope, lua.CompensateArgs{ReservationID: id, UserID: user, Reason: "test"})
-
-		return func() error {
-			reply, err := r.Get()
-			return Replied(reply, err, reply.Code == lua.CompensateReleased)
-		}
-	}
-}
-
 // Replied returns nil if a call succeeded with the expected reply.
 func Replied(reply any, err error, expected bool) error {
 	if err == nil && !expected {

@@ -102,7 +102,12 @@ func (s *shop) purchase(n int) saletest.Purchase {
 // had lost it.
 func (s *shop) release(id string) {
 	s.t.Helper()
-	saletest.Take(s.t, s.runner, id, saletest.Releasing(s.scope, s.hash(id)["user_id"]))
+	b := s.runner.Batch()
+	r := b.Compensate(s.scope, lua.CompensateArgs{ReservationID: id, UserID: s.hash(id)["user_id"], Reason: "test"})
+	s.run(b)
+	if reply, err := r.Get(); err != nil || reply.Code != lua.CompensateReleased {
+		s.t.Fatalf("compensate %s: %+v, %v", id, reply, err)
+	}
 }
 
 // orphan deletes the hash of a reservation and returns what was in it.
