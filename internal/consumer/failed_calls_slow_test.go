@@ -64,7 +64,7 @@ func (s *shop) lackAValue() {
 	s.send(stocked, 20)
 	p.awaitNotReady("messages have all failed")
 
-	if !strings.Contains(p.log(), "column=address") {
+	if !strings.Contains(p.Log(), "column=address") {
 		s.t.Error("the log does not name the column")
 	}
 

@@ -3,7 +3,6 @@ package consumer_test
 import (
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -17,9 +16,8 @@ import (
 type process struct {
 	*stacktest.Server
 
-	t       *testing.T
-	addr    string
-	logFile string
+	t    *testing.T
+	addr string
 }
 
 func (s *shop) start(settings ...string) *process {
@@ -33,9 +31,8 @@ func (s *shop) startCommand(cmd *exec.Cmd) *process {
 
 	addr := stacktest.FreeAddr(s.t)
 	cmd.Env = append(cmd.Env, "RECONCILER_CONSUMER_METRICS_LISTEN="+addr)
-	server := stacktest.StartServer(s.t, cmd)
 
-	return &process{Server: server, t: s.t, addr: addr, logFile: cmd.Stderr.(*os.File).Name()}
+	return &process{Server: stacktest.StartServer(s.t, cmd), t: s.t, addr: addr}
 }
 
 func (s *shop) startReady(settings ...string) *process {
@@ -51,18 +48,11 @@ func (s *shop) wantRefusal(advice string, settings ...string) {
 	s.t.Helper()
 
 	p := s.start(settings...)
-	stacktest.Await(s.t, "the consumer refuses to start", func() bool { return strings.Contains(p.log(), "cannot start") })
+	stacktest.Await(s.t, "the consumer refuses to start", func() bool { return strings.Contains(p.Log(), "cannot start") })
 
-	if p.Succeeds() || !strings.Contains(p.log(), advice) {
-		s.t.Errorf("%v: want a failure with %q:\n%s", settings, advice, p.log())
+	if p.Succeeds() || !strings.Contains(p.Log(), advice) {
+		s.t.Errorf("%v: want a failure with %q:\n%s", settings, advice, p.Log())
 	}
-}
-
-func (p *process) log() string {
-	text, err := os.ReadFile(p.logFile)
-	must(p.t, err)
-
-	return string(text)
 }
 
 func (p *process) get(path string) (status int, body string) {
@@ -91,7 +81,7 @@ func (p *process) awaitNotReady(cause string) {
 	p.t.Helper()
 
 	p.Await("it is alive, but not ready because of "+cause, func() bool {
-		return p.answers("/healthz", http.StatusOK) && p.answers("/readyz", http.StatusServiceUnavailable) && strings.Contains(p.log(), cause)
+		return p.answers("/healthz", http.StatusOK) && p.answers("/readyz", http.StatusServiceUnavailable) && strings.Contains(p.Log(), cause)
 	})
 }
 
@@ -118,7 +108,7 @@ func (p *process) terminate() {
 		p.t.Error("it failed after SIGTERM")
 	}
 
-	if strings.Contains(p.log(), strconv.Itoa(firstUser/1000)) {
+	if strings.Contains(p.Log(), strconv.Itoa(firstUser/1000)) {
 		p.t.Error("its log has a user id")
 	}
 }
