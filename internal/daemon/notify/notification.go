@@ -93,6 +93,9 @@ func (c notification) awaitsAllClear() bool {
 	return !c.worse() && c.level != inspect.Good && gone
 }
 
+// awaitsBadNews reports whether the notification would announce an improvement, and then describe a new problem.
+func (c notification) awaitsBadNews() bool { return c.worsening && !c.worse() }
+
 // maxListed is how many incidents of one kind a notification lists.
 const maxListed = 3
 

@@ -114,6 +114,10 @@ func TestWhenANotificationIsSent(t *testing.T) {
 		"what outlasts an outage":    {[]phase{{"r", 9}, {"rw", 9}, {"w", 20}}, "worse seen:r, worse seen:w"},
 		"money during an outage":     {[]phase{{"r", 9}, {"rm", 9}}, "worse seen:r, worse seen:rm"},
 		"an unchecked warning":       {[]phase{{"w", 9}, {"u", 60}, {"w", 9}}, "worse seen:w"},
+		"an outage as a halt ends":   {[]phase{{"wh", 9}, {"w", 3}, {"", 10}, {"p", 9}}, "worse halt seen:wh, worse lifted seen:p"},
+		"a trouble as another ends":  {[]phase{{"w", 9}, {"", 11}, {"b", 9}}, "worse seen:w, worse seen:b"},
+		"a blip delays an all-clear": {[]phase{{"w", 9}, {"", 11}, {"v", 2}, {"", 2}}, "worse seen:w, over seen:"},
+		"a halt ends in an outage":   {[]phase{{"rh", 9}, {"rw", 20}}, "worse halt seen:rh, better lifted seen:rw"},
 		"a halt without PostgreSQL":  {[]phase{{"h", 9}, {"p", 200}, {"h", 20}}, "worse halt seen:h, worse seen:p, better seen:h"},
 	} {
 		t.Run(name, func(t *testing.T) {

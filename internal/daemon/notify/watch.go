@@ -47,6 +47,7 @@ type state struct {
 	firing    []incident // sorted by key
 	summary   inspect.StatusSummary
 	healthy   bool      // the status summary shows no trouble other than reminders
+	worsening bool      // the status summary shows a trouble that is about to fire
 	changedAt time.Time // when an incident last fired or resolved
 }
 
@@ -98,8 +99,21 @@ func (w *watcher) poll(r reading, mayNotify bool) state {
 	if fired || resolved || !slices.ContainsFunc(w.current.firing, func(known incident) bool { return known.misses > 0 }) {
 		w.current.summary = r.StatusSummary
 		w.current.healthy = !slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Reminder })
+		w.current.worsening = mayNotify && w.aboutToFire(r.troubles)
 	}
 	return w.current
+}
+
+// aboutToFire reports whether one of the troubles that a poll has found will fire within a minute, unless it ends.
+func (w *watcher) aboutToFire(troubles []inspect.Trouble) bool {
+	outage := slices.ContainsFunc(troubles, func(t inspect.Trouble) bool { return t.Outage })
+
+	return slices.ContainsFunc(troubles, func(t inspect.Trouble) bool {
+		known := w.incidents[t.Key]
+		suppressed := outage && !known.firesDuringOutage()
+
+		return known.firingSince.IsZero() && !t.Doubt && !t.Reminder && !suppressed
+	})
 }
 
 // idle reports whether no incident is pending or firing.
