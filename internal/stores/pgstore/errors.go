@@ -81,7 +81,7 @@ func Cause(err error) string {
 	case code == "57P01", err != nil && connectionClosed(err): // the server has ended the session
 		return servicehealth.CauseDropped
 	case code == "":
-		return servicehealth.CauseOnTheWire(err)
+		return causeWithoutReply(err)
 	default:
 		return cmp.Or(stateCauses[code], servicehealth.CauseRefused)
 	}

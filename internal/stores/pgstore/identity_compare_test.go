@@ -16,6 +16,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/faultproxy"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -334,6 +335,7 @@ func TestStandbyAndPromotion(t *testing.T) {
 	if _, err := pgstore.AcquireLease(t.Context(), pgstore.LeaseOptions{URL: standbyURL}); !errors.Is(err, pgstore.ErrInRecovery) {
 		t.Errorf("the lease on the standby: %v", err)
 	}
+	checkCausesWithoutPrimary(t, service)
 	if _, err := (&pgauthority.Guard{Postgres: standby, Redis: &witness{}, Observes: observing}).Check(t.Context(), nil); !errors.Is(err, pgstore.ErrInRecovery) {
 		t.Errorf("a check on the standby: %v", err)
 	}
@@ -362,5 +364,30 @@ func TestServerTime(t *testing.T) {
 	second, err := db.store.ServerTime(t.Context())
 	if err != nil || !second.After(first) || first.Location() != time.UTC {
 		t.Errorf("%v after %v, %v", second, first, err)
+	}
+}
+
+// checkCausesWithoutPrimary connects to lists of hosts that include a standby without TLS, as during a failover.
+func checkCausesWithoutPrimary(t *testing.T, standby *devstack.Service) {
+	t.Helper()
+
+	dead := stacktest.DeadAddr(t)
+	second, err := faultproxy.Start(standby.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer second.Close()
+
+	for _, c := range []struct{ first, second, sslmode, want string }{
+		{dead, standby.Addr(), "prefer", servicehealth.CauseUnreachable},
+		{standby.Addr(), dead, "prefer", servicehealth.CauseUnreachable},
+		{dead, standby.Addr(), "disable", servicehealth.CauseUnreachable},
+		{standby.Addr(), second.Addr(), "prefer", servicehealth.CauseReplica},
+		{standby.Addr(), dead, "require", servicehealth.CauseDropped},
+	} {
+		url := "postgres://test_seckill_daemon@" + c.first + "," + c.second + "/postgres?sslmode=" + c.sslmode
+		if err := open(t, config.Postgres{URL: url}).Ping(t.Context()); pgstore.Cause(err) != c.want {
+			t.Errorf("%s: the cause is %s, want %s: %v", url, pgstore.Cause(err), c.want, err)
+		}
 	}
 }
