@@ -76,6 +76,9 @@ func (f *statusFlags) print(ctx context.Context, i *inspect.Inspector, out *resu
 		if f.watch && ctx.Err() != nil {
 			return nil //nolint:nilerr // Ctrl-C is how --watch ends
 		}
+		if ctx.Err() != nil { // the reads that were cut short would look like outages
+			return &verdict{exitIncomplete, errors.New("interrupted before the status was read")}
+		}
 		if err != nil {
 			return err
 		}

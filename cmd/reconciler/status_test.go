@@ -3,12 +3,17 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reservation"
@@ -28,6 +33,59 @@ func TestStatusWhenRedisRefusesWrites(t *testing.T) {
 				t.Errorf("with %s %s:\n%s", setting, value, out)
 			}
 		}
+	}
+}
+
+// A promoted standby inherits synchronous_standby_names. The failover's halt then cannot end, so its advice to wait must not lead.
+func TestStatusWhenASynchronousStandbyIsMissing(t *testing.T) {
+	t.Parallel()
+
+	r := newReconciled(t, stacktest.PartlyOwn(t, devstack.Options{Postgres: true}))
+	r.env = append(r.env, "RECONCILER_RETURNS_ENABLED=true")
+	r.program("status") // stores the key of user hashes
+	saletest.Exec(t, r.db, `INSERT INTO seckill.manual_task (kind, cause, count) VALUES ('postgres_changed', 'timeline_changed', 1)`)
+
+	requireStandby := func(name string) {
+		for _, sql := range []string{`ALTER SYSTEM SET synchronous_standby_names = '` + name + `'`, `SELECT pg_reload_conf()`} {
+			if _, err := r.db.Exec(context.WithoutCancel(t.Context()), sql); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	defer requireStandby("") // or dropping the database would hang
+
+	for _, c := range []struct{ standby, first, next string }{
+		{"east", "Buyers may be getting no orders.", "Next: Restore the standby"},
+		{"", "", "Next: RocketMQ"}, // this shop has no broker
+	} {
+		requireStandby(c.standby)
+		stacktest.Eventually(t, func() string {
+			if _, out, _ := r.program("status"); !strings.HasPrefix(out, c.first) || !strings.Contains(out, c.next) {
+				return out
+			}
+
+			return ""
+		})
+	}
+}
+
+func TestAnInterruptedStatusBlamesNoService(t *testing.T) {
+	t.Parallel()
+
+	r := newReconciled(t, stacktest.Shared(t))
+	file := filepath.Join(t.TempDir(), "config.yaml")
+	settings := fmt.Sprintf("{redis: {addrs: [%q]}, postgres: {url: %q}, rocketmq: {name_servers: [%q]}}", r.addr, r.url, stacktest.DeadAddr(t))
+	if err := os.WriteFile(file, []byte(settings), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	interrupted, interrupt := context.WithCancel(t.Context())
+	interrupt()
+
+	var out, errs strings.Builder
+	status := execute(interrupted, []string{"status", "--config", file}, strings.NewReader(""), &out, &errs)
+	if status != exitIncomplete || out.Len() > 0 || !strings.Contains(errs.String(), "interrupted") {
+		t.Errorf("status %d\n%s%s", status, &out, &errs)
 	}
 }
 

@@ -77,6 +77,8 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		s.PostgresErr = i.readPostgres(ctx, f, &s)
 	}
 	switch {
+	case s.PostgresErr == nil && f.commitsHang(): // the probe and the check of reselling would wait for their own commits
+		s.Incomplete = append(s.Incomplete, f.PostgresErr.Error())
 	case s.PostgresErr == nil:
 		health, _ := i.Stores.Evidence.Probe(ctx) // its error is about PostgreSQL
 		f.RocketMQErr = health.Err()
@@ -100,7 +102,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 	if s.RedisErr == nil && s.PostgresErr == nil {
 		f.readBoth(ctx, len(s.Scopes))
 		i.countWaiting(ctx, s.Scopes, most, &s)
-		i.readReselling(ctx, &s)
+		i.readReselling(ctx, f, &s)
 		i.findUnregistered(ctx, f, &s)
 		s.NeverFenced = f.neverFenced
 
@@ -173,8 +175,8 @@ func (i *Inspector) readRedis(ctx context.Context, s *Status) {
 	}
 }
 
-func (i *Inspector) readReselling(ctx context.Context, s *Status) {
-	if !i.Config.Returns.Enabled {
+func (i *Inspector) readReselling(ctx context.Context, f *facts, s *Status) {
+	if !i.Config.Returns.Enabled || f.commitsHang() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusLimit)

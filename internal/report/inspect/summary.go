@@ -412,9 +412,17 @@ func (f *facts) readPostgres(ctx context.Context) (err error) {
 	} else {
 		f.PostgresErr = f.fenceErr
 	}
+
+	// The daemon stores its measurements in PostgreSQL, so it cannot report this itself. A login may lack the permission to ask.
+	if missing, err := store.StandbyMissing(ctx); err == nil && missing {
+		f.PostgresErr = pgstore.ErrStandbyMissing
+	}
+
 	f.postgresDown = f.PostgresErr != nil
 	return nil
 }
+
+func (f *facts) commitsHang() bool { return errors.Is(f.PostgresErr, pgstore.ErrStandbyMissing) }
 
 func (f *facts) fenceNotReady() bool {
 	_, is := errors.AsType[*pgauthority.FenceNotReadyError](f.fenceErr)

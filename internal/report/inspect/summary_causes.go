@@ -178,6 +178,16 @@ func outage(service, cause string) Problem {
 	}
 }
 
+func (f *facts) postgresOutage() Problem {
+	p := outage("PostgreSQL", pgstore.Cause(f.PostgresErr))
+	if f.commitsHang() {
+		p.Title = texts.Say("problem.no_standby")
+		p.Step = texts.Say("problem.no_standby_step")
+	}
+
+	return p
+}
+
 func refusesWrites(code string) Problem {
 	p := outage("Redis", redisstore.CauseOfCode(code))
 	p.Title, p.stops = texts.Say("problem.no_writes", "code", code), true
@@ -188,7 +198,7 @@ func refusesWrites(code string) Problem {
 // all but certain to suffer, so these call by themselves. What an outage of RocketMQ does to buyers is measured.
 func (f *facts) outages(s sales) (all []Problem) {
 	if f.postgresDown {
-		all = append(all, outage("PostgreSQL", pgstore.Cause(f.PostgresErr)))
+		all = append(all, f.postgresOutage())
 	}
 	if f.redisErr != nil {
 		all = append(all, outage("Redis", redisstore.Cause(f.redisErr)))

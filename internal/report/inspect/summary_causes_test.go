@@ -53,6 +53,7 @@ func TestImpactDecidesWhoIsNotified(t *testing.T) {
 	evicted := func(f *facts) { f.seen.Evictions.At = f.now.Add(-time.Minute) }
 	noBroker := func(f *facts) { f.RocketMQErr = errors.New("refused") }
 	noPostgres := func(f *facts) { f.postgresDown = true }
+	noStandby := func(f *facts) { f.PostgresErr = pgstore.ErrStandbyMissing }
 	lookPaused := func(f *facts) {
 		f.jobs = []pgstore.Job{{Name: worker.JobEarlyRecovery, Paused: true}}
 		f.seen.Waits = nil
@@ -101,6 +102,7 @@ func TestImpactDecidesWhoIsNotified(t *testing.T) {
 		"no broker":                         {changes{noBroker}, Bad, "fuff", "RocketMQ cannot be read?"},
 		"no broker, and buyers stuck":       {changes{noBroker, func(f *facts) { f.addWait(worker.WaitUnsent, "", time.Minute, worker.Group{}) }}, Bad, "ftff", "RocketMQ cannot be read"},
 		"no PostgreSQL":                     {changes{noPostgres}, Bad, "fuuu", "PostgreSQL cannot be read"},
+		"no synchronous standby":            {changes{noPostgres, noStandby}, Bad, "fuuu", "PostgreSQL cannot commit, because a synchronous standby is not connected"},
 		"no PostgreSQL, and no sale":        {changes{noPostgres, ended}, Bad, "fuuu", ""},
 	} {
 		f := healthy()

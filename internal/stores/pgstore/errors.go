@@ -28,6 +28,8 @@ var (
 	// ErrReadOnly: the server refused a write. Managed servers do so when their
 	// disk is full, so this does not mean a standby.
 	ErrReadOnly = errors.New("PostgreSQL is read-only, so no unit is released: see whether its disk is full, and run `reconciler doctor`")
+	// ErrStandbyMissing: the server answers reads, but every commit hangs.
+	ErrStandbyMissing = errors.New("PostgreSQL cannot commit, because a synchronous standby is not connected")
 	// ErrNotFound: no such scope, task or broker.
 	ErrNotFound = errors.New("not found")
 )

@@ -74,8 +74,8 @@ var sessionsSQL = usedSQL + `,
 	       coalesce(nullif(a.state, 'disabled'), ''), coalesce(a.wait_event_type, ''), coalesce(a.wait_event, '')
 	FROM sessions AS s LEFT JOIN pg_stat_activity AS a USING (pid)`
 
-// standbyMissing applies [servicehealth.StandbyMissing]. A replica that is seen to catch up, or to be a backup, confirms no commit.
-func (s *Store) standbyMissing(ctx context.Context) (bool, error) {
+// StandbyMissing applies [servicehealth.StandbyMissing]. A replica that is seen to catch up, or to be a backup, confirms no commit.
+func (s *Store) StandbyMissing(ctx context.Context) (bool, error) {
 	var (
 		setting   string
 		connected []string
@@ -99,7 +99,7 @@ type transactionLock struct {
 func (s *Store) LastingLocks(ctx context.Context) (servicehealth.Locks, error) {
 	const action = "look for locks"
 
-	standbyMissing, err := s.standbyMissing(ctx)
+	standbyMissing, err := s.StandbyMissing(ctx)
 	if err != nil {
 		return servicehealth.Locks{}, err
 	}

@@ -406,6 +406,14 @@ problem.away:
 problem.away_step:
   en: '{service}: {why}. {remedy} `reconciler doctor` names the server.'
   zh: '{service}：{why}。{remedy}用 `reconciler doctor` 可查出是哪台服务器。'
+problem.no_standby:
+  en: PostgreSQL cannot commit, because a synchronous standby is not connected
+  zh: 同步备库未连接，PostgreSQL 无法提交事务
+problem.no_standby_step:
+  en: >-
+    Restore the standby that `synchronous_standby_names` requires; after a failover, the new primary needs one too.
+    The waiting orders then commit, so leave the consumers running.
+  zh: 请恢复 `synchronous_standby_names` 要求的备库；主从切换后，新主库同样需要备库。等待中的订单随后会提交，请勿停止消费者。
 problem.no_writes:
   en: Redis refuses writes with `{code}`
   zh: Redis 拒绝写入，报错 `{code}`
