@@ -23,7 +23,7 @@ type unsoldSale struct {
 	endedAt time.Time
 }
 
-// unsoldNotices reports the units that came back to sold-out sales which have ended, one notice per activity. Healthy
+// unsoldNotices reports the units that came back to sales which have ended, one notice per activity. Healthy
 // campaigns end like this too, so a notice changes no level and notifies nobody.
 func (f *facts) unsoldNotices() (notices []texts.Text) {
 	var hidden int64
@@ -69,8 +69,9 @@ func recentlyEnded(b stores.LiveBucket) bool {
 	return b.Ended() && b.ReadAt.Sub(b.EndsAt) < unsoldShownFor
 }
 
-// unsoldSales treats a sale as sold out if it took at least as many reservations as it has units. Unlike a sample,
-// these counters cannot miss a sale that lasted seconds. Paused buckets do not count: extending them sells nothing.
+// unsoldSales finds the sales that took at least as many reservations as they have units. Unlike a sample, these counters
+// cannot miss one that sold out in seconds, but with reselling it need not have sold out.
+// Paused buckets do not count: extending them sells nothing.
 func unsoldSales(buckets []stores.LiveBucket) (sales []unsoldSale) {
 	neverReserved := map[reservation.VersionID]int64{}
 	for _, b := range buckets { // the buckets of a sale are adjacent

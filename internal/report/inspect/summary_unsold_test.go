@@ -52,6 +52,10 @@ func TestUnitsThatCameBackAfterTheEnd(t *testing.T) {
 		if (notice == "") != (c.units == "") || !strings.HasPrefix(notice, c.units) || !strings.Contains(notice, c.command) {
 			t.Errorf("%s: %q, want %q and %q", name, notice, c.units, c.command)
 		}
+		// The counters prove neither that the sale sold out, nor that the shop still has the goods.
+		if strings.Contains(notice, "sold-out") || (notice != "" && !strings.Contains(notice, "If you still have")) {
+			t.Errorf("%s claims too much: %q", name, notice)
+		}
 		if h.Level != Good || len(h.Troubles()) > 0 {
 			t.Errorf("%s: level %s, notifications %v", name, h.Level, h.Troubles())
 		}

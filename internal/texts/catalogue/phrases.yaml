@@ -1452,18 +1452,18 @@ status.supplied:
   en: 'Stock of {name}: {added} added, {withdrawn} withdrawn, now {total} in all.'
   zh: '{name} 的库存：已追加 {added} 件，已撤回 {withdrawn} 件，现共 {total} 件。'
 unsold.sale:
-  en: '{n} units came back to a sold-out sale that has ended, and remain unsold'
-  one: 1 unit came back to a sold-out sale that has ended, and remains unsold
-  zh: 已售罄并结束的秒杀有 {n} 件库存退回，尚未售出
+  en: '{n} units came back to a sale that has ended, and remain unsold'
+  one: 1 unit came back to a sale that has ended, and remains unsold
+  zh: 已结束的秒杀有 {n} 件库存退回，尚未售出
 unsold.activity:
-  en: '{n} units came back to {skus} sold-out SKUs of activity {activity} that have ended, and remain unsold.'
-  zh: 活动 {activity} 中 {skus} 个已售罄并结束的 SKU 共有 {n} 件库存退回，尚未售出。
+  en: '{n} units came back to {skus} SKUs of activity {activity} that have ended, and remain unsold.'
+  zh: 活动 {activity} 中 {skus} 个已结束的 SKU 共有 {n} 件库存退回，尚未售出。
 unsold.extend_sku:
-  en: 'To sell SKU {sku} for another hour: `reconciler scope reschedule {flags} --ends +1h --reason "sell the remaining units"`'
-  zh: 如需让 SKU {sku} 再售卖一小时：`reconciler scope reschedule {flags} --ends +1h --reason "售卖剩余库存"`
+  en: 'If you still have these units, you can sell SKU {sku} for another hour: `reconciler scope reschedule {flags} --ends +1h --reason "sell the remaining units"`'
+  zh: 如果这些库存仍在，可让 SKU {sku} 再售卖一小时：`reconciler scope reschedule {flags} --ends +1h --reason "售卖剩余库存"`
 unsold.extend_activity:
-  en: 'To sell all SKUs of the activity for another hour: `reconciler scope reschedule --activity {activity} --version {number} --ends +1h --reason "sell the remaining units"`'
-  zh: 如需让该活动的全部 SKU 再售卖一小时：`reconciler scope reschedule --activity {activity} --version {number} --ends +1h --reason "售卖剩余库存"`
+  en: 'If you still have these units, you can sell all SKUs of the activity for another hour: `reconciler scope reschedule --activity {activity} --version {number} --ends +1h --reason "sell the remaining units"`'
+  zh: 如果这些库存仍在，可让该活动的全部 SKU 再售卖一小时：`reconciler scope reschedule --activity {activity} --version {number} --ends +1h --reason "售卖剩余库存"`
 unsold.one_by_one:
   en: Its SKUs have different end times, so extend them one by one, except any that were ended on purpose.
   zh: 各 SKU 的结束时间不同，请逐个延长，有意提前结束的除外。
