@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
+
+	"github.com/seckill/reconciler/internal/pgsession"
 )
 
 // errSetup marks the errors that only an operator can end.
@@ -84,7 +85,7 @@ func (o *orders) checkSetup(ctx context.Context) error {
 	err := o.db.QueryRow(ctx, checkSQL, o.function).Scan(&readOnly, &login, &mayPlace, &mayCreate)
 
 	switch {
-	case isPoolerRefusal(err):
+	case pgsession.PoolerFailureOf(err) == pgsession.PoolerRefusesLogin:
 		return fmt.Errorf("%w: check consumer.postgres_url: %w", errPoolerRefusal, err)
 	case hasState(err, "28", "3D", "42", "22", "0A"): // The login, the database or the function's name was refused.
 		return fmt.Errorf("%w: check consumer.postgres_url and consumer.function: %w", errSetup, err)
@@ -104,11 +105,4 @@ func (o *orders) checkSetup(ctx context.Context) error {
 	default:
 		return nil
 	}
-}
-
-var poolersRefusal = regexp.MustCompile(`authentication failed|not permitted to log in|no such (user|database)`)
-
-// isPoolerRefusal reads the text, because PgBouncer has one SQLSTATE for a refusal and for an outage.
-func isPoolerRefusal(err error) bool {
-	return hasState(err, "08P01") && poolersRefusal.MatchString(serverError(err).Message)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/internal/schemaaccess"
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 	"github.com/seckill/reconciler/transfer"
@@ -85,7 +86,7 @@ func Cause(err error) string {
 	case code == "":
 		return causeWithoutReply(err)
 	default:
-		return cmp.Or(stateCauses[code], servicehealth.CauseRefused)
+		return cmp.Or(stateCauses[code], poolerCauses[pgsession.PoolerFailureOf(err)], servicehealth.CauseRefused)
 	}
 }
 
@@ -94,6 +95,12 @@ var stateCauses = map[string]string{
 	"53100": servicehealth.CauseDiskFull, "53200": servicehealth.CauseMemoryFull, "53300": servicehealth.CauseNoConnection,
 	stateCancelled: servicehealth.CauseSlow, stateLockTimeout: servicehealth.CauseSlow, "57P03": servicehealth.CauseStarting,
 	stateReadOnly: servicehealth.CauseReadOnly,
+}
+
+var poolerCauses = map[pgsession.PoolerFailure]string{
+	pgsession.PoolerRefusesLogin: servicehealth.CauseLoginRefused,
+	pgsession.PoolerIsFull:       servicehealth.CauseNoConnection,
+	pgsession.PoolerLacksServer:  servicehealth.CausePoolerCutOff,
 }
 
 // LacksRight reports whether the server refused a statement because the login may not make it.

@@ -13,6 +13,7 @@ import (
 const (
 	CauseUnreachable    = "unreachable"
 	CauseSlow           = "slow"
+	CausePoolerCutOff   = "pooler_cut_off"
 	CauseStarting       = "starting"
 	CauseCertificate    = "certificate"
 	CauseDropped        = "connection_dropped"

@@ -159,6 +159,14 @@ slow:
   steps:
     - en: The server is overloaded or stuck. Check its load, long-running operations and network connectivity.
       zh: 服务过载或卡住。请检查其负载、耗时较长的操作以及网络。
+pooler_cut_off:
+  en: its connection pooler gets no connection to it
+  zh: 连接池无法取得到该服务的连接
+  steps:
+    - en: >-
+        If the server is down, start it, or fail over and point the pooler at the new primary. Otherwise the pooler's log
+        says why, such as a changed password or a full pool.
+      zh: 如果服务已停止，请启动它，或切换主库并让连接池指向新主库；否则请在连接池的日志中查找原因，例如密码已更改或连接池已满。
 starting:
   en: it is starting up or shutting down
   zh: 正在启动或停止
