@@ -39,6 +39,7 @@ type Purchase struct { //nolint:recvcheck // templates call its methods on value
 	Reason     string // of a refusal or a release
 	OrderID    string
 	HoldsUnit  bool
+	OrderGone  bool // it had an order, which the order view no longer shows
 	ReservedAt time.Time
 	DecidedAt  time.Time // of the order, the refusal or the release
 	ReturnedAt time.Time // of a cancelled order's unit
@@ -58,7 +59,8 @@ func PurchaseOf(m reservation.Member, record reservation.Record) Purchase {
 	switch {
 	case len(record.Orders) > 0:
 		p.takeOrder(record.Orders[0], pgstore.StampsOf(record))
-	case claim.Outcome == reservation.OutcomeOrder, r.Status == reservation.StatusOrderCreated: // its order is gone
+	case claim.Outcome == reservation.OutcomeOrder, r.Status == reservation.StatusOrderCreated:
+		p.OrderGone = true
 	case claim.Outcome != "", r.Status == reservation.StatusReleased:
 		p.takeRelease(r, *claim)
 	case p.HoldsUnit:
@@ -133,6 +135,9 @@ func (p Purchase) Story(zone *time.Location) texts.Text {
 		ended = texts.Say("story.waiting")
 	default:
 		ended = texts.Say("story.unexplained")
+		if p.OrderGone {
+			ended = texts.Say("story.order_gone")
+		}
 	}
 	if p.Outcome == Cancelled && !p.HoldsUnit && !p.ReturnedAt.IsZero() {
 		ended = texts.Sentences(ended, texts.Say("story.returned", "at", when(p.ReturnedAt, zone)))

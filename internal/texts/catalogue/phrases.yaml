@@ -2728,6 +2728,9 @@ story.released:
 story.waiting:
   en: There is no order yet, and the unit is still held.
   zh: 目前尚未成单，库存仍为其保留。
+story.order_gone:
+  en: An order was created, but PostgreSQL no longer shows it.
+  zh: 订单曾经生成，但 PostgreSQL 中已查不到。
 story.unexplained:
   en: The records do not show how it ended.
   zh: 现有记录无法说明其结果。
