@@ -42,7 +42,7 @@ func TestSummaryOfWhatBuyersSuffer(t *testing.T) {
 		{"consumers that cannot be seen", Bad, "has been stuck on", 1, queued(worker.Group{Online: -1, Lag: 80, Stuck: time.Hour})},
 		{"a backlog that outlasts its reservations", Bad, "6000 messages behind with 2 consumers online, which will take about 10 minutes", 1, queued(worker.Group{Online: 2, Lag: 6000, PerSecond: 10})},
 		{"a short wait", Good, "Nothing needs you.", 0, func(f *facts) { f.addWait(worker.WaitLost, "", 45*time.Second, worker.Group{}) }},
-		{"declined", Good, "created no order for 15 buyers; their units come back", 0, func(f *facts) { f.seen.Waits = &worker.Waits{Declined: 15} }},
+		{"declined", Good, "created no order for 15 buyers. Unless it still does, their units come back", 0, func(f *facts) { f.seen.Waits = &worker.Waits{Declined: 15} }},
 		{"no promise during a halt", Bad, "created no order for 15 buyers. ", 1, func(f *facts) {
 			f.seen.Waits = &worker.Waits{Declined: 15}
 			f.addTask("release_storm", "max_release", 20)

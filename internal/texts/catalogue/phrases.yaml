@@ -196,9 +196,9 @@ wait.declined:
   one: The consumer created no order for 1 buyer.
   zh: 消费者未给 {n} 位用户建单。
 wait.come_back:
-  en: The consumer created no order for {n} buyers; their units come back when the reservations expire.
-  one: The consumer created no order for 1 buyer; the unit comes back when the reservation expires.
-  zh: 消费者未给 {n} 位用户建单，其库存将在预占过期后释放。
+  en: The consumer created no order for {n} buyers. Unless it still does, their units come back when the reservations expire.
+  one: The consumer created no order for 1 buyer. Unless it still does, the unit comes back when the reservation expires.
+  zh: 消费者未给 {n} 位用户建单；若之后仍不建单，其库存将在预占过期后释放。
 wait.delivered:
   en: '{n} messages were delivered and have no order; RocketMQ does not tell whether the consumer has finished with them.'
   one: 1 message was delivered and has no order; RocketMQ does not tell whether the consumer has finished with it.
