@@ -366,6 +366,7 @@ func (f *facts) doubts(s sales) (all []symptom) {
 		add(!registered, measured, func(c Problem) bool { return c.kind == reservation.TaskUnregisteredScope }, p)
 	}
 	f.doubtReconciliation(add)
+	f.doubtLostCommits(add)
 	return all
 }
 
