@@ -147,7 +147,9 @@ func (c *Notifier) serve(ctx context.Context, ch channel, polled <-chan struct{}
 		if current == nil {
 			continue
 		}
-		if next.state = *current; ch.refresh == 0 && (next.awaitsAllClear() || next.awaitsBadNews()) {
+
+		next.state = *current
+		if ch.refresh == 0 && (next.awaitsAllClear() || next.awaitsBadNews()) {
 			continue
 		}
 		if !ch.wants(next, sentAt) {

@@ -97,11 +97,16 @@ func (w *watcher) poll(r reading, mayNotify bool) state {
 	}
 	// A delayed notification must not show a healthy moment of a flapping incident.
 	if fired || resolved || !slices.ContainsFunc(w.current.firing, func(known incident) bool { return known.misses > 0 }) {
-		w.current.summary = r.StatusSummary
-		w.current.healthy = !slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Reminder })
-		w.current.worsening = mayNotify && w.aboutToFire(r.troubles)
+		w.show(r, mayNotify)
 	}
 	return w.current
+}
+
+// show makes a reading the one that notifications describe.
+func (w *watcher) show(r reading, mayNotify bool) {
+	w.current.summary = r.StatusSummary
+	w.current.healthy = !slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Reminder })
+	w.current.worsening = mayNotify && w.aboutToFire(r.troubles)
 }
 
 // aboutToFire reports whether one of the troubles that a poll has found will fire within a minute, unless it ends.
