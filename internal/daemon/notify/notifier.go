@@ -83,7 +83,8 @@ func (c *Notifier) Run(ctx context.Context) {
 
 		began, mayNotify := time.Now(), c.o.MayNotify()
 		postgresDown := false
-		if !mayNotify && len(w.current.firing) == 0 {
+		owesAllClear := len(w.current.firing) > 0 || w.current.worsening
+		if !mayNotify && !owesAllClear {
 			clear(w.incidents)
 			clear(c.history.current)
 		} else if r := c.read(ctx); ctx.Err() == nil { // a shutdown is not an outage

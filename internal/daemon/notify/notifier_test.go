@@ -17,7 +17,7 @@ import (
 
 // readingOf makes a reading with a trouble for each letter: w and v warn, b is bad, m risks money, h halts, r is an outage
 // of RocketMQ, p is one of PostgreSQL, and s is a warning that notifies nobody. d is a doubt, and H the halt h under a new task.
-// z is the reminder of a pause. With u, w could not be checked.
+// z is the reminder of a pause. With u, w could not be checked. l is a doubt about lost commits.
 func readingOf(letters string) reading {
 	r := reading{StatusSummary: inspect.StatusSummary{Level: inspect.Good, PostgresDown: strings.Contains(letters, "p")}}
 	r.StatusSummary.Selling.Short = texts.Verbatim("seen:" + letters)
@@ -30,8 +30,8 @@ func readingOf(letters string) reading {
 		r.StatusSummary.Level = inspect.Warn
 		if l != "s" {
 			r.troubles = append(r.troubles, inspect.Trouble{
-				Key: strings.ToLower(l), Title: texts.Verbatim(strings.ToLower(l)), Halt: map[string]int64{"h": 1, "H": 2}[l], Outage: l == "r" || l == "p", Money: l == "m", Doubt: l == "d",
-				Reminder: l == "z",
+				Key: strings.ToLower(l), Title: texts.Verbatim(strings.ToLower(l)), Halt: map[string]int64{"h": 1, "H": 2}[l], Outage: l == "r" || l == "p", Money: l == "m",
+				Doubt: l == "d" || l == "l", LostData: l == "l", Reminder: l == "z",
 			})
 		}
 	}
@@ -118,6 +118,8 @@ func TestWhenANotificationIsSent(t *testing.T) {
 		"a trouble as another ends":  {[]phase{{"w", 9}, {"", 11}, {"b", 9}}, "worse seen:w, worse seen:b"},
 		"a blip delays an all-clear": {[]phase{{"w", 9}, {"", 11}, {"v", 2}, {"", 2}}, "worse seen:w, over seen:"},
 		"a halt ends in an outage":   {[]phase{{"rh", 9}, {"rw", 20}}, "worse halt seen:rh, better lifted seen:rw"},
+		"a failover loses orders":    {[]phase{{"p", 9}, {"l", 18}, {"m", 9}}, "worse seen:p, worse seen:m"},
+		"it loses other commits":     {[]phase{{"p", 9}, {"l", 18}, {"", 20}}, "worse seen:p, over seen:"},
 		"a halt without PostgreSQL":  {[]phase{{"h", 9}, {"p", 200}, {"h", 20}}, "worse halt seen:h, worse seen:p, better seen:h"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -141,6 +143,20 @@ func TestAFormerLeaderOnlyEndsWhatItBegan(t *testing.T) {
 		play(t, s, notifying("http://chat.invalid"), func() bool { return mayNotify }, []phase{{"p", 9}, {"", 1}, {"w", 20}, {"h", 20}}, func(phase int) { mayNotify = phase == 0 })
 		if got := gist(s.messages("slack")); got != "worse seen:p, over seen:w" {
 			t.Errorf("calls: %s", got)
+		}
+	})
+}
+
+func TestAFormerLeadersAllClearWaitsWhileMoneyIsAtRisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, mayNotify := newServices(), true
+		phases := []phase{{"p", 9}, {"l", 18}, {"m", 40}, {"", 20}}
+
+		play(t, s, notifying("http://chat.invalid"), func() bool { return mayNotify }, phases, func(phase int) { mayNotify = phase == 0 })
+
+		if got := gist(s.messages("slack")); got != "worse seen:p, over seen:" {
+			t.Errorf("notifications: %s", got)
 		}
 	})
 }

@@ -47,7 +47,7 @@ type state struct {
 	firing    []incident // sorted by key
 	summary   inspect.StatusSummary
 	healthy   bool      // the status summary shows no trouble other than reminders
-	worsening bool      // the status summary shows a trouble that is about to fire
+	worsening bool      // the status summary shows a trouble that is about to fire, or a financial risk that has not fired
 	changedAt time.Time // when an incident last fired or resolved
 }
 
@@ -106,7 +106,7 @@ func (w *watcher) poll(r reading, mayNotify bool) state {
 func (w *watcher) show(r reading, mayNotify bool) {
 	w.current.summary = r.StatusSummary
 	w.current.healthy = !slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Reminder })
-	w.current.worsening = mayNotify && w.aboutToFire(r.troubles)
+	w.current.worsening = (mayNotify && w.aboutToFire(r.troubles)) || w.hasUnreportedRisk(r.troubles)
 }
 
 // aboutToFire reports whether one of the troubles that a poll has found will fire within a minute, unless it ends.
@@ -118,6 +118,14 @@ func (w *watcher) aboutToFire(troubles []inspect.Trouble) bool {
 		suppressed := outage && !known.firesDuringOutage()
 
 		return known.firingSince.IsZero() && !t.Doubt && !t.Reminder && !suppressed
+	})
+}
+
+// hasUnreportedRisk reports whether money may be at risk through a trouble that has not fired here. After a failover,
+// that is often the former leader, whose all-clear for the outage would contradict the new one.
+func (w *watcher) hasUnreportedRisk(troubles []inspect.Trouble) bool {
+	return slices.ContainsFunc(troubles, func(t inspect.Trouble) bool {
+		return (t.Money || t.LostData) && w.incidents[t.Key].firingSince.IsZero()
 	})
 }
 

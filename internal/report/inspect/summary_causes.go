@@ -517,6 +517,7 @@ type Trouble struct {
 
 	Reminder   bool // of a deliberate pause, so it is never critical
 	HoldsUnits bool // it is why units are off sale
+	LostData   bool // orders may be among it, and no reconciliation has looked yet
 
 	// Affected counts buyers, units or orders by activity. The key "" holds those of no single activity.
 	Affected map[string]int64
@@ -568,6 +569,8 @@ func (h StatusSummary) troubleOf(p Problem) Trouble {
 	case p.reminder != "":
 		t.Key = p.reminder
 		t.Reminder = true
+	case p.kind == kindLostCommits:
+		t.LostData = true
 	case p.kind == kindNoConsumer:
 		t.Key = noConsumerKey(p.cause)
 	case p.kind == kindRollUnfinished:

@@ -3,6 +3,7 @@
 package inspect
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -43,6 +44,9 @@ func TestLostCommitsAreADoubtUntilAReconciliationHasLooked(t *testing.T) {
 		h := f.summary()
 		if h.Money.Level != level || strings.Contains(h.Next.Detail.EN, "reconciler reconcile") == (level == Good) {
 			t.Errorf("%s: %s %s, want the level %s", when, h.Summary(), h.Next.Detail, level)
+		}
+		if slices.ContainsFunc(h.Troubles(), func(t Trouble) bool { return t.LostData }) == (level == Good) {
+			t.Errorf("%s: the notifier is told %+v", when, h.Troubles())
 		}
 	}
 
