@@ -2,11 +2,12 @@ package consumer
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
-	"math"
 	"os"
+	"runtime"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -18,7 +19,7 @@ const (
 	handoverVariable = "SECKILL_CONSUMER_HANDOVER_FD"
 )
 
-// handover is what a replacement inherits. It has secrets, so it is passed in an open file, and not in the environment.
+// handover is what a replacement inherits. It has secrets, so it is passed in a pipe, and not in a file or the environment.
 type handover struct {
 	Settings    config.Config
 	ProcessName string
@@ -41,18 +42,32 @@ func ReplaceProcess(settings config.Config) error {
 	return fmt.Errorf("run %s again: %w", program, err)
 }
 
+// runningProgram is this very binary on Linux, even if an upgrade has replaced or deleted its file.
+func runningProgram() (string, error) {
+	if runtime.GOOS == "linux" {
+		return "/proc/self/exe", nil
+	}
+
+	return os.Executable()
+}
+
+// On Linux, nameFile holds the name by which ps and pkill know the process. Executing [runningProgram] changes it to "exe".
+const nameFile = "/proc/self/comm"
+
+func processName() string {
+	name, _ := os.ReadFile(nameFile) // A lost name is no reason to stop consuming.
+	return strings.TrimSuffix(string(name), "\n")
+}
+
+func setProcessName(name string) { _ = os.WriteFile(nameFile, []byte(name), 0) }
+
 func handOver(settings config.Config) error {
-	file, err := createUnnamedFile()
+	content, err := json.Marshal(handover{Settings: settings, ProcessName: processName()}) //nolint:musttag // Only TakeOver reads it.
 	if err != nil {
 		return err
 	}
-	defer file.Close()
 
-	if err := json.NewEncoder(file).Encode(handover{Settings: settings, ProcessName: processName()}); err != nil { //nolint:musttag // Only TakeOver reads it.
-		return err
-	}
-
-	inherited, err := syscall.Dup(int(file.Fd())) // Unlike the original, a duplicate stays open across exec.
+	inherited, err := pipeWith(content)
 	if err != nil {
 		return err
 	}
@@ -62,6 +77,34 @@ func handOver(settings config.Config) error {
 	}
 
 	return os.Setenv(rejoinVariable, "1")
+}
+
+// pipeWith returns the reading end of a pipe that holds the content. Unlike those of [os.Pipe], it stays open across exec.
+func pipeWith(content []byte) (descriptor int, err error) {
+	var ends [2]int
+	if err := syscall.Pipe(ends[:]); err != nil {
+		return 0, err
+	}
+
+	if err := errors.Join(fillPipe(ends[1], content), syscall.Close(ends[1])); err != nil {
+		return 0, errors.Join(err, syscall.Close(ends[0]))
+	}
+
+	return ends[0], nil
+}
+
+// fillPipe never waits for room, because nobody reads before the exec.
+func fillPipe(descriptor int, content []byte) error {
+	if err := syscall.SetNonblock(descriptor, true); err != nil {
+		return err
+	}
+
+	written, err := syscall.Write(descriptor, content)
+	if err == nil && written < len(content) {
+		return fmt.Errorf("they have %d bytes, and a pipe holds only %d: start the consumer again", len(content), written)
+	}
+
+	return err
 }
 
 // Rejoins reports whether this process has replaced a consumer that left its group.
@@ -83,7 +126,7 @@ func TakeOver() (_ config.Loaded, inherited bool, _ error) {
 	defer file.Close()
 
 	from := handover{Settings: config.Default()}
-	if err := json.NewDecoder(io.NewSectionReader(file, 0, math.MaxInt64)).Decode(&from); err != nil { //nolint:musttag // Only handOver writes it.
+	if err := json.NewDecoder(file).Decode(&from); err != nil { //nolint:musttag // Only handOver writes it.
 		return config.Loaded{}, false, fmt.Errorf("read the inherited settings: %w", err)
 	}
 

@@ -3,6 +3,9 @@ package consumer
 import (
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -38,8 +41,27 @@ rocketmq:
 		t.Fatal(err)
 	}
 
+	var status syscall.Stat_t
+
+	descriptor, _ := strconv.Atoi(os.Getenv(handoverVariable))
+	if err := syscall.Fstat(descriptor, &status); err != nil || status.Mode&syscall.S_IFMT != syscall.S_IFIFO {
+		t.Errorf("the secrets are not in a pipe: mode %o, %v", status.Mode, err)
+	}
+
 	settings, inherited, err := TakeOver()
 	if diff := cmp.Diff(loaded.Config, settings.Config); err != nil || !inherited || !Rejoins() || diff != "" {
 		t.Errorf("inherited %t, %v:\n%s", inherited, err, diff)
+	}
+}
+
+func TestSettingsThatOverfillThePipeAreAnError(t *testing.T) {
+	t.Setenv(rejoinVariable, "")
+	t.Setenv(handoverVariable, "")
+
+	settings := config.Default()
+	settings.Redis.KeyPrefix = strings.Repeat("x", 2<<20)
+
+	if err := handOver(settings); err == nil || !strings.Contains(err.Error(), "a pipe holds only") || Rejoins() {
+		t.Errorf("rejoins %t: %v", Rejoins(), err)
 	}
 }
