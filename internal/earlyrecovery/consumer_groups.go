@@ -29,7 +29,7 @@ type groupWatch struct {
 	last    []worker.Group
 	at      time.Time
 	history map[int]*groupHistory
-	doubted map[int]bool
+	doubted map[int]bool // set by [groupWatch.doubt] after a round, and read by [round.queued] in the next
 }
 
 type groupHistory struct {

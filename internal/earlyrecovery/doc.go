@@ -1,6 +1,8 @@
 // Package earlyrecovery acts on reservations before they expire, while their buyers are still there. It marks an
 // order in Redis, releases a rejected unit, or resends a message once. It never fences: that is the fencer's work, at the expiry.
-// An answer, in this package, is the consumer's: an order or a rejection in PostgreSQL.
+//
+// A claim is the row in PostgreSQL that settles a reservation: ORDER, REJECTED or FENCED. The first two are the consumer's
+// answers, and a reservation with neither is unanswered. A pause is an operator's, and stops a job.
 //
 // [reservation.PlanEarly] decides what is done and when. One actor (actor.go) reads the evidence, asks that function,
 // and acts. Two feeds bring it reservations:

@@ -29,9 +29,9 @@ type Redis interface {
 type Postgres interface {
 	worker.Claims
 	ServerTime(ctx context.Context) (time.Time, error)
-	// CountAnswers counts the ORDER and REJECTED claims of each second, among the newest limit of each outcome.
+	// CountAnswers counts the answers of each second, among the newest limit of each outcome.
 	CountAnswers(ctx context.Context, since time.Time, limit int) (map[worker.ClaimSecond]int, error)
-	// AnswersIn lists up to limit claims of each of those seconds.
+	// AnswersIn lists up to limit answers of each of those seconds.
 	AnswersIn(ctx context.Context, seconds []worker.ClaimSecond, limit int) ([]worker.Answer, error)
 	// BuyersWithOrders returns those of the buyers who have an order for their SKU.
 	BuyersWithOrders(ctx context.Context, activityID string, buyers []worker.SKUBuyer) ([]worker.SKUBuyer, error)
@@ -46,7 +46,7 @@ type Deps struct {
 	Postgres Postgres
 	// Messages need only tell whether a message is ABSENT, UNKNOWN or neither.
 	Messages Messages
-	Every    time.Duration // the pause between two runs of each part
+	Every    time.Duration // the interval between two runs of each part
 }
 
 // Hints feed the actor with the reservations that have just changed. They follow the new ids in reservation_expiry and

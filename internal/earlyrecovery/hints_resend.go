@@ -24,7 +24,7 @@ func (h *Hints) Resend(ctx context.Context) *worker.Tally {
 		return tally
 	}
 
-	h.undecided.attemptSearches(candidates) // a pause follows for each, in case a step below fails
+	h.undecided.attemptSearches(candidates) // each backs off now, in case a step below fails
 
 	due := h.keepDue(h.read(ctx, candidates, tally))
 	absent := h.findAbsent(ctx, due)
@@ -34,7 +34,7 @@ func (h *Hints) Resend(ctx context.Context) *worker.Tally {
 }
 
 // resendCandidates returns a batch of unanswered reservations that may have been sent that long ago. It leaves out those
-// that are probably in a consumer's backlog, or that a hold, a pause or the mode protects.
+// that are probably in a consumer's backlog, or that a hold, a paused job or the mode protects.
 func (h *Hints) resendCandidates(ctx context.Context, delay time.Duration, tally *worker.Tally) []reservation.Ref {
 	// The hints know only when they first listed a reservation. That is up to two runs after it was made: one for the
 	// fencer's poll to wake them, and one of their own.
@@ -58,7 +58,7 @@ func (h *Hints) keepDue(inputs []reservation.Input) (due []reservation.Input) {
 		switch atMS, resends := in.EarlyResendMS(in.Policy.HintDelay()); {
 		case r.Status.Unsent() && in.NowMS < r.ExpiresAtMS:
 			// No send is on record. A gateway is about to record that of a young one, while an old one waits for the scanner,
-			// maybe through an outage. So the pause grows with the age.
+			// maybe through an outage. So the wait grows with the age.
 			age := time.Duration(in.NowMS-r.ReservedAtMS) * time.Millisecond
 			h.undecided.searchIn(in.Member.ID, min(age, in.Policy.Settle))
 		case !resends:
@@ -115,7 +115,8 @@ func (h *Hints) decideAbsent(ctx context.Context, absent []reservation.Input, ta
 }
 
 // walkResends reports whether an absent message is now the walk's, so that the two feeds do not both send it.
-// The walk never searches for a POP consumer's messages, so those stay the hints'. Their evidence has Probing set.
+// The walk never searches for a POP consumer's messages, so those stay the hints'. Only for such a consumer, whose offsets
+// show no acknowledgements, does an absent message need a probe: see [reservation.Probing].
 func walkResends(in reservation.Input) bool {
 	atMS, resends := in.EarlyResendMS(in.Policy.WalkDelay())
 	return resends && atMS <= in.NowMS && in.Messages.Probing == reservation.NoProbe

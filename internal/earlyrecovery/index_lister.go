@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// relistPause is the pause between two full listings for each id: a second for 1,000 ids, and 100 seconds for 100,000.
-	relistPause = time.Millisecond
+	// relistWait is the wait between two full listings for each id: a second for 1,000 ids, and 100 seconds for 100,000.
+	relistWait = time.Millisecond
 
 	// These keep a round trip within about a millisecond of Redis's time.
 	idsAtOnce    = 512
@@ -47,7 +47,7 @@ func (l *listing) Skips(member reservation.Ref) bool {
 func (l *indexLister) next(ctx context.Context, pager worker.Pager, occupied map[reservation.Scope]error, known int, tally *worker.Tally) listing {
 	found := listing{
 		nowMS: map[reservation.Scope]int64{}, unread: map[reservation.Scope]bool{},
-		full: time.Since(l.relistedAt) >= time.Duration(known)*relistPause,
+		full: time.Since(l.relistedAt) >= time.Duration(known)*relistWait,
 	}
 	if found.full {
 		l.ends = map[reservation.Scope]worker.Cursor{}

@@ -11,14 +11,14 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// undecided joins the listed ids and the new claims by reservation id, so a claim need not name its bucket. It is safe for concurrent use.
+// undecided joins the listed ids and the new answers by reservation id, so an answer need not name its bucket. It is safe for concurrent use.
 type undecided struct {
 	mu      sync.Mutex
 	members map[string]*member
-	claims  map[string]*claim
+	answers map[string]*answer
 	listing int // counts the listings
 
-	answeredAt map[string]time.Time // by activity: when a new claim was last seen
+	answeredAt map[string]time.Time // by activity: when a new answer was last seen
 }
 
 // A member is a reservation that was in reservation_expiry.
@@ -32,8 +32,8 @@ type member struct {
 	searched bool      // its message needs no further search
 }
 
-// A claim is an answer that Redis may not show yet.
-type claim struct {
+// An answer is an ORDER or REJECTED claim that Redis may not show yet.
+type answer struct {
 	retry
 
 	outcome reservation.Outcome
@@ -43,18 +43,18 @@ type claim struct {
 // retry spaces the attempts at one reservation.
 type retry struct {
 	notBefore time.Time
-	pause     time.Duration
+	backoff   time.Duration
 }
 
 const (
-	firstRetryPause = 250 * time.Millisecond
-	maxRetryPause   = 30 * time.Second
+	firstBackoff = 250 * time.Millisecond
+	maxBackoff   = 30 * time.Second
 )
 
 // attempt schedules the next attempt in advance, so that no failure needs handling.
 func (r *retry) attempt() {
-	r.pause = min(cmp.Or(2*r.pause, firstRetryPause), maxRetryPause)
-	r.notBefore = time.Now().Add(r.pause)
+	r.backoff = min(cmp.Or(2*r.backoff, firstBackoff), maxBackoff)
+	r.notBefore = time.Now().Add(r.backoff)
 }
 
 func (u *undecided) count() int {
@@ -69,18 +69,18 @@ func (u *undecided) reset() {
 	defer u.mu.Unlock()
 
 	u.members = nil
-	u.claims = nil
+	u.answers = nil
 	u.answeredAt = nil
 }
 
-// update adds new claims, and a listing that was made after they were read. It returns the SKUs with a new order.
+// update adds new answers, and a listing that was made after they were read. It returns the SKUs with a new order.
 func (u *undecided) update(found listing, answers []worker.Answer) (ordered map[sku]bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 
 	if u.members == nil {
 		u.members = map[string]*member{}
-		u.claims = map[string]*claim{}
+		u.answers = map[string]*answer{}
 		u.answeredAt = map[string]time.Time{}
 	}
 
@@ -100,7 +100,7 @@ func (u *undecided) update(found listing, answers []worker.Answer) (ordered map[
 	ordered = map[sku]bool{}
 
 	for _, a := range answers {
-		u.claims[a.ID] = &claim{outcome: a.Outcome, seenAt: now}
+		u.answers[a.ID] = &answer{outcome: a.Outcome, seenAt: now}
 
 		of := sku{a.ActivityID, a.SKUID}
 		if m := u.members[a.ID]; m != nil {
@@ -126,8 +126,8 @@ func (u *undecided) prune(found listing, now time.Time) {
 
 	knowsAll := found.full && len(found.unread) == 0
 
-	maps.DeleteFunc(u.claims, func(id string, c *claim) bool {
-		return now.Sub(c.seenAt) > claimWindow || (knowsAll && u.members[id] == nil)
+	maps.DeleteFunc(u.answers, func(id string, a *answer) bool {
+		return now.Sub(a.seenAt) > claimWindow || (knowsAll && u.members[id] == nil)
 	})
 	maps.DeleteFunc(u.answeredAt, func(_ string, at time.Time) bool { return now.Sub(at) > maxBacklogAge })
 }
@@ -139,11 +139,11 @@ func (u *undecided) finish(refs []reservation.Ref) {
 
 	for _, ref := range refs {
 		delete(u.members, ref.ID)
-		delete(u.claims, ref.ID)
+		delete(u.answers, ref.ID)
 	}
 }
 
-// dueAnswered returns the reservations with such a claim that are due for an attempt, oldest first.
+// dueAnswered returns the reservations with such an answer that are due for an attempt, oldest first.
 func (u *undecided) dueAnswered(outcome reservation.Outcome, except map[sku]bool) []reservation.Ref {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -152,9 +152,9 @@ func (u *undecided) dueAnswered(outcome reservation.Outcome, except map[sku]bool
 
 	now := time.Now()
 
-	for id, c := range u.claims {
+	for id, a := range u.answers {
 		m := u.members[id]
-		if m != nil && c.outcome == outcome && !now.Before(c.notBefore) && !except[skuOf(m.Scope)] {
+		if m != nil && a.outcome == outcome && !now.Before(a.notBefore) && !except[skuOf(m.Scope)] {
 			due = append(due, m)
 		}
 	}
@@ -181,7 +181,7 @@ func (u *undecided) newestUnanswered() map[sku]int64 {
 	newestMS := map[sku]int64{}
 
 	for id, m := range u.members {
-		if of := skuOf(m.Scope); u.claims[id] == nil {
+		if of := skuOf(m.Scope); u.answers[id] == nil {
 			newestMS[of] = max(newestMS[of], m.listedMS)
 		}
 	}
@@ -213,7 +213,7 @@ func (u *undecided) unanswered(minAge time.Duration) map[string]*waiting {
 	}
 
 	for id, m := range u.members {
-		if u.claims[id] != nil {
+		if u.answers[id] != nil {
 			continue
 		}
 
@@ -255,8 +255,8 @@ func (u *undecided) attemptAnswers(refs []reservation.Ref) {
 	defer u.mu.Unlock()
 
 	for _, ref := range refs {
-		if c := u.claims[ref.ID]; c != nil {
-			c.attempt()
+		if a := u.answers[ref.ID]; a != nil {
+			a.attempt()
 		}
 	}
 }
@@ -273,13 +273,13 @@ func (u *undecided) attemptSearches(refs []reservation.Ref) {
 	}
 }
 
-// searchIn sets the pause before the next search for a message.
-func (u *undecided) searchIn(id string, pause time.Duration) {
+// searchIn sets the wait before the next search for a message.
+func (u *undecided) searchIn(id string, wait time.Duration) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 
 	if m := u.members[id]; m != nil {
-		m.retry = retry{notBefore: time.Now().Add(pause)}
+		m.retry = retry{notBefore: time.Now().Add(wait)}
 	}
 }
 

@@ -51,7 +51,8 @@ func (b buyer) waits() bool { return b.cause != declined && b.cause != delivered
 
 // note records a buyer for the round's result.
 func (r *round) note(in *reservation.Input, b buyer) {
-	// A consumed message that was sent once more stays declined wherever its copy is, so the copy hides no faulty consumer.
+	// The consumer has acknowledged this message without a claim, and the daemon has sent a copy. If the buyer counted as
+	// queued behind that copy, a consumer that drops every message would look merely busy, and its alarm would clear.
 	if in.Member.Reservation.Repeated() {
 		b.cause = declined
 	}
@@ -123,7 +124,8 @@ func (r *round) mayReuse(s lastSearch, in *reservation.Input) bool {
 // queued reports whether the group's offsets alone put the message into its backlog.
 //
 // Without an mq_position, it presumes so for any message that may be as new as the backlog's oldest. It counts those
-// messages. If the backlog is too short to hold them all, the group is doubted, and the next round searches for them.
+// messages. If the backlog is too short to hold them all, [Walk.Pass] calls [groupWatch.doubt] after this round, and the
+// next one searches for them.
 func (r *round) queued(in *reservation.Input, index int, group worker.Group) bool {
 	if group.Lag == 0 {
 		return false
