@@ -128,3 +128,46 @@ func TestEmptyNumbersFloodNoReportAndDelayNoRepair(t *testing.T) {
 		}
 	}
 }
+
+func TestAHeldVersionsEmptyNumbersDelayNoOtherVersions(t *testing.T) {
+	s := one(t, 1)
+	sales := []*sale{s, s.beside(func(scope *reservation.Scope) { scope.SKUID = "other" })}
+
+	const limit = 2
+
+	for _, each := range sales {
+		unnumbered := each.reserve(3 * limit)
+		each.order(unnumbered...)
+		each.finish(unnumbered...)
+
+		for _, b := range unnumbered {
+			s.do("hset", b.scope.ReservationKey(b.id), "order_id", "")
+		}
+	}
+
+	o := s.deep()
+	o.Repair = approved()
+	o.Repair.Max = limit
+
+	for i, held := range sales { // in turn, because either may be walked first
+		s.exec(`UPDATE seckill.scope SET held_at = NULL, held_by = NULL, held_reason = NULL`)
+
+		if err := s.orders.Registry.HoldScopes(t.Context(), held.scopes, "test", "test"); err != nil {
+			t.Fatal(err)
+		}
+
+		report := s.run(o)
+		done := map[string]int{}
+
+		for _, f := range report.Findings {
+			if f.Repair.State == reconcile.RepairStateDone {
+				done[f.Scope.SKUID]++
+			}
+		}
+
+		want := map[string]int{sales[1-i].scopes[0].SKUID: limit}
+		if left := report.Summary[reconcile.CheckOrderRenumbered]; !maps.Equal(done, want) || left > len(sales)*limit {
+			t.Errorf("the run repairs %v, want %v; it lists %d more", done, want, left)
+		}
+	}
+}

@@ -74,11 +74,11 @@ type setPass struct {
 	archived map[reservation.Scope]int64     // orders of closed buckets that are gone, and whose units are reserved
 	paidLate map[Ref]bool                    // late payments that were without a unit in any round
 	stranded map[reservation.VersionID]int64 // of rolled versions: units that cancelled orders may hold, and no suspect has yet
+	fills    map[reservation.VersionID]int   // suspects whose empty order number may be filled in
 	suspects map[origin]*suspects
 	noTTL    []contradiction // keys of the scopes themselves that never expire
 	kept     map[checkIn]int // suspects of the first round
 	beyond   map[checkIn]int // suspects beyond maxSuspects
-	fills    int             // suspects whose empty order number may be filled in
 	done     int64           // members looked at
 	walked   *walked
 	cut      map[skuName]bool // SKUs whose walk ran out of time
@@ -90,6 +90,7 @@ func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeRea
 		limiter: rate.NewLimiter(rate.Inf, 0), targets: map[reservation.Scope]*scopeReading{}, suspects: map[origin]*suspects{},
 		kept: map[checkIn]int{}, beyond: map[checkIn]int{}, walked: newWalked(o.CheckpointEvery), cut: map[skuName]bool{},
 		archived: map[reservation.Scope]int64{}, paidLate: map[Ref]bool{}, stranded: map[reservation.VersionID]int64{},
+		fills: map[reservation.VersionID]int{},
 	}
 	p.members = memberReader{redis: source.Members, claims: source.Claims, scopes: p.targets}
 	for _, c := range checks {
@@ -194,7 +195,7 @@ func (p *setPass) note(found []contradiction, of suspects) {
 		if c.check == CheckCancelledHoldsStock && !p.takeStranded(c.scope) {
 			continue
 		}
-		if c.cause == causeUnnumbered && !p.takeFill() {
+		if c.cause == causeUnnumbered && !p.takeFill(c.scope.VersionID()) {
 			continue
 		}
 		in := checkIn{c.check, c.scope}
@@ -222,17 +223,17 @@ func (p *setPass) takeStranded(scope reservation.Scope) bool {
 	return left > 0 || !rolled
 }
 
-// takeFill reports whether the run may fill in one more empty order number. Such a number is no fault, so only a deep
-// run that repairs lists any, and no more than it may repair.
-func (p *setPass) takeFill() bool {
+// takeFill reports whether the run lists one more empty order number. Such a number is no fault, so only a deep run that
+// repairs lists any, and per version no more than it may repair. A version that may not be repaired thus hides no other.
+func (p *setPass) takeFill(version reservation.VersionID) bool {
 	repair := p.options.Repair
 	if !p.options.Deep || repair == nil {
 		return false
 	}
 
-	p.fills++
+	p.fills[version]++
 
-	return repair.Max <= 0 || p.fills <= repair.Max
+	return repair.Max <= 0 || p.fills[version] <= repair.Max
 }
 
 // findKeysWithoutTTL finds keys of the scopes themselves that never expire.
