@@ -31,10 +31,6 @@ type Query struct {
 	// may still become an order, so a lookup by either id asks [Options].Orders even if Redis has stored a refusal.
 	// It shares the same queries, and the error is a [*BusyError] if they fail.
 	WasQueued bool
-	// PreferOrder replaces [StateReleasing] or [StateReleased] by the user's active order in the same version, if
-	// [Options].Orders shows one. If Redis loses a click's reservation, the user can reserve again, and the shop then rejects
-	// one of the two. It needs UserID and either id, and shares the same queries. If they fail, the release stands.
-	PreferOrder bool
 }
 
 // Source says where a lookup found its answer.
@@ -111,10 +107,7 @@ func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 	if err := q.validate(); err != nil {
 		return Found{}, &RefusedError{q.RequestID, CodeInvalidRequest, err}
 	}
-	inCatalog, cancel := context.WithTimeout(ctx, g.redisTime(ctx))
-	defer cancel()
-	sale, err := g.saleOf(inCatalog, q.ActivityID, q.SKUID)
-	s, err := g.searchStores(ctx, q, g.versionsOf(q.ActivityID, q.SKUID, sale, err))
+	s, err := g.searchStores(ctx, q, g.versionsToSearch(ctx, q))
 	if err != nil {
 		return Found{}, err
 	}
@@ -123,15 +116,24 @@ func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 	case errors.Is(err, ErrNotFound):
 		return g.afterNothing(ctx, s)
 	case err == nil && found.State == StateQueued:
-		return g.preferOrder(ctx, s, g.checkQueued(ctx, s)), nil
+		return g.checkQueued(ctx, s), nil
 	case err == nil:
-		return g.preferOrder(ctx, s, g.checkOrder(ctx, s)), nil
+		return g.checkOrder(ctx, s), nil
 	case errors.Is(err, errBucketMissing) && g.o.Orders == nil:
 		err = fmt.Errorf("%w; %w", err, errNeedsOrders)
 	case errors.Is(err, errBucketMissing) && q.byUser():
 		return g.lookupLostSale(ctx, s)
 	}
 	return Found{}, s.places[0].busy(q, err)
+}
+
+func (g *Gateway) versionsToSearch(ctx context.Context, q Query) skuVersions {
+	inCatalog, cancel := context.WithTimeout(ctx, g.redisTime(ctx))
+	defer cancel()
+
+	sale, err := g.saleOf(inCatalog, q.ActivityID, q.SKUID)
+
+	return g.versionsOf(q.ActivityID, q.SKUID, sale, err)
 }
 
 // afterNothing answers a lookup whose search has found no outcome.

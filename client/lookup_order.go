@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // checkOrder takes the number of an order that Redis shows from the order itself, and applies [Query].CheckOrder.
@@ -31,29 +32,31 @@ func (g *Gateway) checkOrder(ctx context.Context, s *search) Found {
 	return found
 }
 
-// preferOrder applies [Query].PreferOrder. One read is enough, because a shop rejects a second order only after the first
-// has committed. An order in another version does not count: rejecting its buyer is the usual end of such a click.
-func (g *Gateway) preferOrder(ctx context.Context, s *search, found Found) Found {
-	q := s.query
-
-	released := found.State == StateReleasing || found.State == StateReleased
-	if !released || !q.PreferOrder || q.UserID == "" || g.o.Orders == nil {
-		return found
+// ActiveOrder returns the user's active order in one version. Call it before you tell a buyer [StateReleasing] or
+// [StateReleased], with the version of that reservation. If Redis loses a click's reservation, the user can reserve again,
+// and the shop then rejects one of the two, after the other's order has committed.
+//
+// It shares the queries of [Options].CheckQueued, even if that is off. Without a timely answer from [Options].Orders, it finds none.
+func (g *Gateway) ActiveOrder(ctx context.Context, version reservation.VersionID, userID string) (_ Found, found bool) {
+	q := Query{ActivityID: version.ActivityID, SKUID: version.SKUID, UserID: userID}
+	if g.o.Orders == nil || q.validate() != nil {
+		return Found{}, false
 	}
 
+	versions := g.versionsToSearch(ctx, q)
 	read := &pollRead{buyer: &claims.Buyer{ActivityID: q.ActivityID, SKUID: q.SKUID, UserID: q.UserID}, askedOnce: true}
-	if !g.polls.do(ctx, read) {
-		return found
+
+	if len(versions.all) == 0 || !g.polls.do(ctx, read) {
+		return Found{}, false
 	}
 
-	byUser := newSearch(Query{ActivityID: q.ActivityID, SKUID: q.SKUID, UserID: q.UserID}, s.versions)
-	for _, order := range g.lostOrders(ctx, byUser, read) {
-		if order.sale.Version == found.Scope.Version {
-			return order.found
+	for _, order := range g.lostOrders(ctx, newSearch(q, versions), read) {
+		if order.sale.Version == version.Version {
+			return order.found, true
 		}
 	}
 
-	return found
+	return Found{}, false
 }
 
 var errOrderNotSought = errors.New("not read: PostgreSQL did not say in time whether a reservation that Redis has lost got an order; repeat the lookup")

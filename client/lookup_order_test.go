@@ -81,36 +81,61 @@ func TestARefusalOfAQueuedRequestNeedsPostgres(t *testing.T) {
 	s.awaitReply(s.gateway(s.rdb, client.Options{Orders: s.owner}), q, repliedBusy, "SOLD_OUT stop final")
 }
 
-// A shop rejects the buyers of an earlier round as a matter of course, and they must hear of it.
-func TestOnlyAnOrderInTheSameVersionReplacesARelease(t *testing.T) {
+func TestAnActiveOrderCountsOnlyInItsVersion(t *testing.T) {
 	t.Parallel()
 
 	s := shopOfTwoRounds(t)
 	healthy := s.selling(1, client.Options{Orders: s.owner})
 	down := s.selling(1, client.Options{Orders: saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t))})
 
-	for version, want := range []client.State{client.StateReleased, client.StateOrderCreated} {
+	for version := range 2 {
 		buyer := s.newBuyer()
-		released := s.hold(1, buyer, "RELEASED")
+		ordered := s.hold(version, buyer, "order?")
 
-		other := s.click(buyer)
-		other.RequestID = "other-" + buyer
+		stacktest.Await(t, "the order is found", func() bool {
+			order, found := healthy.ActiveOrder(t.Context(), ordered.Scope.VersionID(), buyer)
+			return found && order.State == client.StateOrderCreated && order.ReservationID == ordered.ReservationID
+		})
 
-		ordered, err := s.only[version].Reserve(t.Context(), other)
-		s.must(err)
-		_, err = s.order(reservation.NewOrderMessage(ordered.Reservation), "o-"+buyer)
-		s.must(err)
+		if order, found := healthy.ActiveOrder(t.Context(), s.versions[1-version].ScopeOf(buyer).VersionID(), buyer); found {
+			t.Errorf("the other version has %+v", order)
+		}
 
-		for _, q := range []client.Query{s.byRequest(buyer), s.byID(buyer, released)} {
-			s.wantReply(healthy, q, "RELEASED stop final")
+		if order, found := down.ActiveOrder(t.Context(), ordered.Scope.VersionID(), buyer); found {
+			t.Errorf("without PostgreSQL: %+v", order)
+		}
+	}
+}
 
-			q.PreferOrder = true
-			s.wantReply(down, q, "RELEASED stop final")
+// The buyer's order is sought in the version of the rejected reservation, which this kind of claim does not name.
+func TestARejectionWithoutAVersionKeepsThatOfItsReservation(t *testing.T) {
+	t.Parallel()
 
-			stacktest.Await(t, "the buyer hears "+string(want), func() bool {
-				found, err := healthy.Lookup(t.Context(), q)
-				return err == nil && found.State == want
+	s := shopOfTwoRounds(t)
+	g := s.selling(1, client.Options{Orders: s.owner, CheckQueued: true})
+
+	for version := range 2 {
+		for _, hashLost := range []bool{false, true} {
+			buyer := s.newBuyer()
+			rejected := s.hold(version, buyer, "QUEUED")
+
+			if hashLost { // only the user key shows the version
+				s.must(s.rdb.Del(t.Context(), rejected.Scope.ReservationKey(rejected.ReservationID)).Err())
+			}
+
+			_, err := s.owner.Exec(t.Context(), `SELECT seckill.reject_reservation($1, 'one order per buyer')`, rejected.ReservationID)
+			s.must(err)
+
+			var found client.Found
+
+			stacktest.Await(t, "the rejection is seen", func() bool {
+				found, err = g.Lookup(t.Context(), s.byID(buyer, rejected))
+				return err == nil && found.State == client.StateReleasing
 			})
+
+			if found.Scope != rejected.Scope {
+				t.Errorf("hash lost %t: a reservation of %v is reported in %v", hashLost, rejected.Scope, found.Scope)
+			}
 		}
 	}
 }

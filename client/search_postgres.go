@@ -142,10 +142,15 @@ func (q Query) describes(o reservation.Order, scope reservation.Scope) bool {
 	return q.RequestID != "" || len(reservation.Record{Orders: []reservation.Order{o}}.Mismatches(scope, q.UserID)) == 0
 }
 
-// scopeOf picks the place that fits the order, or else the first. A shop's tables may lack version and bucket.
+// scopeOf picks a place that fits the order, preferably where Redis has the reservation, or else the first.
+// A claim and a shop's tables may lack version and bucket.
 func scopeOf(places []place, id string, o reservation.Order) reservation.Scope {
 	of := func(p place) bool {
 		return p.id == id && (o.Version < 0 || p.scope.Version == o.Version) && (o.Bucket < 0 || p.scope.Bucket == o.Bucket)
+	}
+
+	if i := slices.IndexFunc(places, func(p place) bool { return p.owned && of(p) }); i >= 0 {
+		return places[i].scope
 	}
 	if i := slices.IndexFunc(places, of); i >= 0 {
 		return places[i].scope

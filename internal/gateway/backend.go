@@ -149,16 +149,24 @@ func notConnected(requestID string) error {
 	return &client.BusyError{RequestID: requestID, Kind: lua.KindName(lua.ErrUnreachable), Err: redisstore.ErrUnreachable}
 }
 
-// reserve's frame stays on the stack of every waiting buyer, and each copy of a [client.Result] adds 500 bytes to it.
+func (b *backend) reserve(ctx context.Context, r client.Request) (client.Reply, error) {
+	reply, _, err := b.reserveWithVersion(ctx, &r)
+	return reply, err
+}
+
+// reserveWithVersion also returns the version of the reservation.
+//
+// Its frame stays on the stack of every waiting buyer, and each copy of a [client.Result] adds 500 bytes to it.
 // Go starts new goroutines with stacks of the average size, so all work on the result belongs in [backend.finishPurchase].
-func (b *backend) reserve(ctx context.Context, r client.Request) (_ client.Reply, err error) {
+func (b *backend) reserveWithVersion(ctx context.Context, r *client.Request) (_ client.Reply, version int64, err error) {
 	var result client.Result
 	if gateway := b.gateway.Load(); gateway != nil {
-		result, err = gateway.Reserve(ctx, r)
+		result, err = gateway.Reserve(ctx, *r)
 	} else {
-		result.Request, err = r, notConnected(r.RequestID)
+		result.Request = *r
+		err = notConnected(r.RequestID)
 	}
-	return b.finishPurchase(ctx, &result, err), err
+	return b.finishPurchase(ctx, &result, err), result.Scope.Version, err
 }
 
 // finishPurchase queues the message of a new reservation, even if the caller has left.
@@ -184,14 +192,19 @@ func (b *backend) correctOrderNumber(ctx context.Context, r *client.Request, rep
 	}
 }
 
-func (b *backend) lookup(ctx context.Context, query client.Query) (_ client.Reply, err error) {
+func (b *backend) lookup(ctx context.Context, query client.Query) (client.Reply, error) {
+	reply, _, err := b.lookupWithVersion(ctx, query)
+	return reply, err
+}
+
+func (b *backend) lookupWithVersion(ctx context.Context, query client.Query) (_ client.Reply, version int64, err error) {
 	var found client.Found
 	if gateway := b.gateway.Load(); gateway != nil {
 		found, err = gateway.Lookup(ctx, query)
 	} else {
 		err = notConnected(query.RequestID)
 	}
-	return client.ReplyToLookup(query, found, err), err
+	return client.ReplyToLookup(query, found, err), found.Scope.Version, err
 }
 
 func (b *backend) mark(ctx context.Context, sent []client.Sent) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // click is the body of a call of [pathBuy].
@@ -41,7 +42,7 @@ func parseClick(body []byte) (c click, err error) {
 }
 
 func (c *click) query() client.Query {
-	q := client.Query{ActivityID: c.ActivityID, SKUID: c.SKUID, UserID: c.UserID, WasQueued: c.seeks(), PreferOrder: true}
+	q := client.Query{ActivityID: c.ActivityID, SKUID: c.SKUID, UserID: c.UserID, WasQueued: c.seeks()}
 	if c.earlier == "" {
 		q.RequestID = c.RequestID
 		return q
@@ -91,36 +92,39 @@ func (s *Service) buy(w http.ResponseWriter, r *http.Request) (countAs route, an
 var codeAlreadyReserved = lua.ReserveUserAlreadyReserved.String()
 
 // buy takes the click's step. If an earlier click of the user holds a unit, it turns to that one.
-func (b *backend) buy(ctx context.Context, c *click) (reply client.Reply, err error) {
+func (b *backend) buy(ctx context.Context, c *click) (client.Reply, error) {
 	if c.step == stepPoll {
-		return b.lookup(ctx, c.query())
+		return b.poll(ctx, c)
 	}
 
-	reply, err = b.reserve(ctx, c.Request)
-	if reply.Code == string(client.StateReleasing) || reply.Code == string(client.StateReleased) {
-		return b.preferOrder(ctx, &c.Request, reply), err
-	}
+	reply, version, err := b.reserveWithVersion(ctx, &c.Request)
 
 	// A click whose own reservation is lost first seeks its own order.
 	if lostOwn := c.lost && c.earlier == ""; lostOwn || reply.Code != codeAlreadyReserved {
-		return reply, err
+		return b.preferOrder(ctx, c, version, reply), err
 	}
 
 	c.progress = progress{step: stepPoll, setbacks: c.setbacks, earlier: reply.ReservationID}
 
-	return b.lookup(ctx, c.query())
+	return b.poll(ctx, c)
 }
 
-// preferOrder gives a repeated purchase whose reservation was released the order that a poll would find.
-func (b *backend) preferOrder(ctx context.Context, r *client.Request, released client.Reply) client.Reply {
-	if b.options.Orders == nil {
-		return released
+func (b *backend) poll(ctx context.Context, c *click) (client.Reply, error) {
+	reply, version, err := b.lookupWithVersion(ctx, c.query())
+	return b.preferOrder(ctx, c, version, reply), err
+}
+
+// preferOrder replaces a release by the order that a lost click of the buyer has made. An order in another version does
+// not count: a shop rejects the buyers of an earlier round as a matter of course.
+func (b *backend) preferOrder(ctx context.Context, c *click, version int64, reply client.Reply) client.Reply {
+	if reply.Code != string(client.StateReleasing) && reply.Code != string(client.StateReleased) {
+		return reply
 	}
 
-	query := client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID, PreferOrder: true}
-	if found, _ := b.lookup(ctx, query); found.Code == string(client.StateOrderCreated) { // after an error, the release stands
-		return found
+	sale := reservation.VersionID{ActivityID: c.ActivityID, SKUID: c.SKUID, Version: version}
+	if order, found := b.gateway.Load().ActiveOrder(ctx, sale, c.UserID); found {
+		return client.ReplyToLookup(c.query(), order, nil)
 	}
 
-	return released
+	return reply
 }

@@ -179,7 +179,24 @@ func TestAClickThatIsRejectedForALostClicksOrderHearsOfThatOrder(t *testing.T) {
 
 	must(t, sale.rdb.HSet(t.Context(), sale.scope.ReservationKey(second.ReservationID), "status", "RELEASED").Err())
 	hearsOfTheOrder(second.Resume)
+
+	// A lookup may need a query of its own, which a crowd of retries would exhaust.
+	lookups := func() (sum float64) {
+		for _, series := range gather(t, s.metrics)["seckill_answers_total"].GetMetric() {
+			if series.GetLabel()[0].GetValue() == "lookup" {
+				sum += series.GetCounter().GetValue()
+			}
+		}
+
+		return sum
+	}
+	before := lookups()
+
 	hearsOfTheOrder("retry")
+
+	if after := lookups(); before == 0 || after != before {
+		t.Errorf("a retry has taken the lookups from %v to %v", before, after)
+	}
 
 	const released = "200 RELEASED stop final"
 
