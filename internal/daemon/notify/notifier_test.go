@@ -18,11 +18,18 @@ import (
 // readingOf makes a reading with a trouble for each letter: w and v warn, b is bad, m risks money, h halts, r is an outage
 // of RocketMQ, p is one of PostgreSQL, and s is a warning that notifies nobody. d is a doubt, and H the halt h under a new task.
 // z is the reminder of a pause. With u, w could not be checked. l is a doubt about lost commits.
+// With q, h has a new task that may be maintenance.
 func readingOf(letters string) reading {
 	r := reading{StatusSummary: inspect.StatusSummary{Level: inspect.Good, PostgresDown: strings.Contains(letters, "p")}}
 	r.StatusSummary.Selling.Short = texts.Verbatim("seen:" + letters)
 	if letters == "u" {
 		r.StatusSummary.Unchecked = []string{"w"}
+		return r
+	}
+
+	if letters == "q" {
+		r.StatusSummary.Level = inspect.Warn
+		r.troubles = []inspect.Trouble{{Key: "h", Title: texts.Verbatim("h"), Halt: 2, Doubt: true}}
 		return r
 	}
 
@@ -102,6 +109,7 @@ func TestWhenANotificationIsSent(t *testing.T) {
 		"a halt ends beside a task":  {[]phase{{"w", 9}, {"wh", 9}, {"w", 20}}, "worse seen:w, worse halt seen:wh, better lifted seen:w"},
 		"two ends are one call":      {[]phase{{"wh", 9}, {"w", 3}, {"", 20}}, "worse halt seen:wh, over lifted seen:"},
 		"each halt is said":          {[]phase{{"h", 5}, {"", 1}, {"H", 5}, {"", 20}}, "worse halt seen:h, worse halt seen:H, over lifted seen:"},
+		"a halt returns quietly":     {[]phase{{"h", 1}, {"", 2}, {"q", 2}, {"", 20}}, "worse halt seen:h, over lifted seen:"},
 		"one reminder":               {[]phase{{"s", 180}, {"z", 2000}}, "reminder seen:z"},
 		"a fault during a pause":     {[]phase{{"z", 9}, {"zw", 9}, {"z", 20}}, "reminder seen:z, worse seen:zw, over seen:z"},
 		"short doubts":               {slices.Repeat([]phase{{"d", 20}, {"", 2}}, 5), ""},
@@ -143,6 +151,20 @@ func TestAFormerLeaderOnlyEndsWhatItBegan(t *testing.T) {
 		play(t, s, notifying("http://chat.invalid"), func() bool { return mayNotify }, []phase{{"p", 9}, {"", 1}, {"w", 20}, {"h", 20}}, func(phase int) { mayNotify = phase == 0 })
 		if got := gist(s.messages("slack")); got != "worse seen:p, over seen:w" {
 			t.Errorf("calls: %s", got)
+		}
+	})
+}
+
+func TestAFormerLeaderLiftsNoHaltThatHasReturned(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, mayNotify := newServices(), true
+		phases := []phase{{"h", 5}, {"h", 1}, {"H", 20}, {"", 20}}
+
+		play(t, s, notifying("http://chat.invalid"), func() bool { return mayNotify }, phases, func(phase int) { mayNotify = phase == 0 })
+
+		if got := gist(s.messages("slack")); got != "worse halt seen:h, over lifted seen:" {
+			t.Errorf("notifications: %s", got)
 		}
 	})
 }

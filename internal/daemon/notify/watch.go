@@ -171,7 +171,7 @@ func (w *watcher) recordHits(found map[string]inspect.Trouble, mayNotify bool) (
 	for key, t := range found {
 		known := cmp.Or(w.incidents[key], &incident{missesToResolve: pollsToResolve})
 		w.incidents[key] = known
-		known.hit(t)
+		known.hit(t, mayNotify)
 		if known.firingSince.IsZero() && mayNotify {
 			pending = append(pending, known)
 		}
@@ -212,14 +212,17 @@ func (r *incident) firesDuringOutage() bool {
 }
 
 // hit records a poll that found the trouble.
-func (r *incident) hit(t inspect.Trouble) {
+func (r *incident) hit(t inspect.Trouble, mayNotify bool) {
 	if r.hasFired {
 		r.missesToResolve = max(r.missesToResolve, min(r.misses, flapWindowPolls)+pollsToResolve)
 	}
+
 	continues := t.Halt >= r.Halt && t.Halt <= max(r.Halt, r.LastHalt) // one of its known tasks is still open
-	if !continues && t.Halt > 0 && r.Halt > 0 {                        // the same scope is halted again
+	haltedAgain := !continues && t.Halt > 0 && r.Halt > 0
+	if haltedAgain && mayNotify && !t.Doubt { // unless it fires again at once, this would announce that the halt is lifted
 		r.firingSince = time.Time{}
 	}
+
 	if r.hits == 0 || t.Doubt && r.misses > 0 {
 		r.pendingSince = time.Now()
 	}
