@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
@@ -9,16 +10,20 @@ import (
 // shipper is a model shop whose shipping lowers both numbers of its row, and whose order view calls shipped orders inactive.
 type shipper struct {
 	shop
-	watched bool // false after a restart
+	watched   bool // false after a restart
+	lastTotal int64
+	waves     [7]ledger.Wave // of the orders that hold units
+	waveCount int8
 
 	// These count the events since the daemon's last pass.
-	cancellations, shipments, breakages, deliveries int8
+	cancellations, shipments, deliveries int8
 
 	shipped      int8 // inactive orders that are paid, and still hold their units
 	inPlainSight bool // between two passes, some were shipped without a wave of cancellations or a delivery
 	delivered    int8
 	broken       int8
-	confusing    bool // an order was shipped, the daemon has restarted, or units broke together with a few cancellations
+	confusing    bool // an order was shipped, or the daemon has restarted
+	trickled     bool // fewer than ten orders were cancelled between two passes
 
 	complaint string
 }
@@ -30,12 +35,22 @@ func (s *shipper) cancel() bool {
 }
 
 func (s *shipper) shipUnseen() bool {
-	if !s.undo(0) {
+	if !s.shipOrderOnly() {
 		return false
 	}
 
 	s.row(0).total--
 	s.shelf--
+
+	return true
+}
+
+// shipOrderOnly is a shipment that lowers the total in another step, which is the same as a unit that breaks.
+func (s *shipper) shipOrderOnly() bool {
+	if !s.undo(0) {
+		return false
+	}
+
 	s.shipments++
 	s.shipped++
 	s.confusing = true
@@ -44,7 +59,6 @@ func (s *shipper) shipUnseen() bool {
 }
 
 func (s *shipper) breakOne() bool {
-	s.breakages++
 	s.broken++
 
 	return s.breakUnit()
@@ -73,24 +87,28 @@ func (s *shipper) restart() bool {
 
 // watch is a pass during the grace.
 func (s *shipper) watch() bool {
-	orders := s.cancellations + s.shipments
-	fall := s.shipments + s.breakages - s.deliveries
-	if s.watched {
-		s.mayHoldShipped = s.mayHoldShipped || ledger.MayBeShipments(int64(orders), int64(fall))
-	} else {
-		s.mayHoldShipped = s.onSale().holding > 0
+	wave := ledger.Wave{Orders: int64(s.cancellations + s.shipments), TotalBefore: s.lastTotal}
+	if !s.watched && s.onSale().holding > 0 {
+		s.noteWave(ledger.Wave{})
+	} else if wave.Orders > 0 {
+		s.noteWave(wave)
 	}
 
 	s.inPlainSight = s.inPlainSight || (s.shipments > 0 && s.cancellations < 9 && s.deliveries == 0)
-	s.confusing = s.confusing || (s.cancellations > 0 && 10*s.breakages > s.cancellations)
+	s.trickled = s.trickled || (s.cancellations > 0 && s.cancellations < 10)
 
 	s.watched = true
+	s.lastTotal = int64(s.row(0).total)
 	s.cancellations = 0
 	s.shipments = 0
-	s.breakages = 0
 	s.deliveries = 0
 
 	return true
+}
+
+func (s *shipper) noteWave(w ledger.Wave) {
+	s.waves[s.waveCount] = w
+	s.waveCount++
 }
 
 // pass also returns units, and judges that by the shelf. If the shelf has a unit for each inactive order, no number shows that
@@ -99,6 +117,9 @@ func (s *shipper) pass() bool {
 	s.watch()
 	offered := s.available()
 	shelfLacks := offered+s.onSale().holding > s.shelf
+
+	lacking := s.sale().Plan(true, ledger.Permission{}).TooMany
+	s.mayHoldShipped = slices.ContainsFunc(s.waves[:s.waveCount], func(w ledger.Wave) bool { return w.MayBeShipments(s.lastTotal, lacking) })
 
 	s.runDaemon()
 	returned := s.onSale().holding == 0
@@ -110,14 +131,16 @@ func (s *shipper) pass() bool {
 		s.complaint = "returns a shipped order that nothing has hidden"
 	case returned && shelfLacks && s.shipped > 5+s.delivered:
 		s.complaint = "returns many shipped orders"
-	case !returned && !s.confusing && s.broken <= 5:
+	case !returned && !s.confusing && (s.broken == 0 || (s.broken == 1 && !s.trickled)):
 		s.complaint = "a small write-off stops the reselling"
 	}
 
 	if returned {
 		s.shipped = 0
 		s.inPlainSight = false
-		s.mayHoldShipped = false
+		s.trickled = false
+		s.waveCount = 0
+		clear(s.waves[:])
 	}
 
 	return true
@@ -151,6 +174,7 @@ func TestShippedOrdersPassForWriteOffsOnlyAmongCancellations(t *testing.T) {
 		{"cancel", (*shipper).cancel},
 		{"cancel 9", times(9, (*shipper).cancel)},
 		{"ship", (*shipper).shipUnseen},
+		{"ship, and lower the total in another step", (*shipper).shipOrderOnly},
 		{"ship 6", times(6, (*shipper).shipUnseen)},
 		{"break", (*shipper).breakOne},
 		{"break 6", times(6, (*shipper).breakOne)},

@@ -36,7 +36,7 @@ func (s *sweep) decide(ctx context.Context, v *version, holders []reservation.Me
 		}
 	}
 	if reading != nil && reading.HasRow {
-		s.judgeTotal(v, holders, reading)
+		s.judgeTotal(ctx, v, holders, records, reading)
 	}
 	for _, m := range cancelled {
 		s.stillCancelled[hashVersionOf(m)] = since(m)

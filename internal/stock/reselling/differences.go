@@ -98,7 +98,7 @@ func (s *sweep) reviewCounters(ctx context.Context, versions []*version) error {
 		}
 	}
 
-	s.watchTotals(ctx, versions, counters)
+	s.watchTotals(versions, counters)
 
 	return nil
 }

@@ -151,22 +151,18 @@ func (s *sale) fillJournal(rows int) {
 }
 
 func TestAWriteOffThatTheJournalHasNoRoomForOpensATask(t *testing.T) {
-	s := newSelling(t, 5, 0)
+	s := newSelling(t, 10, 0)
 	s.fillJournal(allocator.MostUnasked)
-	buyers := s.sell(5)
+	buyers := s.sell(10)
 	s.want(s.sweep(), "", 0)
 
-	s.settings.Returns.Grace = time.Hour
-	s.cancel(buyers[:3]...)
-	s.want(s.sweep(), "grace=3", 0)
-
-	s.settings.Returns.Grace = time.Millisecond
-	s.sql(`UPDATE shop.stock SET total = 4`)
-	s.want(s.twice(), "offers_too_many=3", 0)
+	s.cancel(buyers...)
+	s.sql(`UPDATE shop.stock SET total = 9`)
+	s.want(s.twice(), "offers_too_many=10", 0)
 	s.equal("the task", s.openTasks(), writeOffTask)
 
 	s.approve(ledger.Permission{Lower: true})
-	s.equal("returned", len(s.twice().Returned), 3)
+	s.equal("returned", len(s.twice().Returned), 10)
 	s.equal("the task", s.openTasks(), "")
 }
 

@@ -29,6 +29,10 @@ func (r *Reseller) Age(by time.Duration) {
 		a.since = a.since.Add(-by)
 		r.agreed[v] = a
 	}
+	for v, w := range r.totals {
+		w.at = w.at.Add(-by)
+		r.totals[v] = w
+	}
 	r.restUntil = r.restUntil.Add(-by)
 	r.slowAt = r.slowAt.Add(-by)
 

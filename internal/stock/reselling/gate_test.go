@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -98,12 +99,8 @@ func TestALowerTotalTakesTheUnitsOfCancelledOrdersFirst(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSelling(t, 10)
-			s.settings.Returns.Grace = time.Hour
-			s.must(s.sweep().Err)
+			s.settings.Stock.Follow = config.FollowDown
 			s.cancel(s.sell(c.sold)[:2]...)
-			s.must(s.sweep().Err)
-
-			s.settings.Returns.Grace = time.Millisecond
 			s.sql(`UPDATE shop.stock SET total = $1`, c.total)
 			s.equal("the tasks before the returns", kindsAndCauses(s.repair()), c.tooMany)
 

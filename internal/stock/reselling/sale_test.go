@@ -3,6 +3,8 @@ package reselling_test
 import (
 	"context"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,6 +44,7 @@ type sale struct {
 
 	beforeHashes func() // runs before reservations are read
 	beforeBooks  func() // runs before the stock of a version without transfers is read for its books
+	failsToRead  string // a key whose next read fails
 }
 
 func newSale(t *testing.T, buyers ...string) *sale {
@@ -77,7 +80,16 @@ func (s *sale) around(_ context.Context, cmds []redis.Cmder, send func() error) 
 	if args := cmds[0].Args(); s.beforeBooks != nil && args[len(args)-1] == s.scope.StockKey() {
 		s.beforeBooks()
 	}
-	return send()
+
+	err := send()
+	for _, cmd := range cmds {
+		if s.failsToRead != "" && slices.Contains(cmd.Args(), any(s.failsToRead)) {
+			cmd.SetErr(io.ErrUnexpectedEOF)
+			s.failsToRead = ""
+		}
+	}
+
+	return err
 }
 
 // reseller makes a job without memory, as after a restart.

@@ -934,8 +934,8 @@
 
 - name: write off the units of shipped orders
   file: internal/rules/ledger/write_offs.go
-  find: "orders < fall*ordersPerWriteOff"
-  replace: "orders < fall"
+  find: "w.Orders < gone*ordersPerWriteOff"
+  replace: "w.Orders < gone"
   package: internal/stock/reselling
   test: TestOnlyAFallThatShippingCannotExplainIsWrittenOff
 

@@ -882,10 +882,11 @@ offers_too_many:
     zh: 有人调低了商城的库存总量，或绕过 Redis 卖出了商品。抢到这些库存的用户会先看到排队中，随后被拒绝，并且不断重复。商城若没有自己的库存校验，就会超卖。
   steps:
     - en: >-
-        If shipping lowers `total` and `sold` in your stock view, let it show only `free` instead, and do not approve.
+        If shipping lowers `total` and `sold` in your stock view, make sure that `seckill.order_evidence` calls shipped orders active,
+        let the stock view show only `free`, and do not approve.
         Otherwise, if the shop's stock is correct, withdraw the extra units from Redis: `reconciler task approve {task} --reason
         "why"`. This does not change the shop's stock.
-      zh: 如果发货会同时调低库存视图的 `total` 和 `sold`，请让视图改为提供 `free`，不要批准。否则，如果商城的数字是对的，请从 Redis 撤回这些库存：`reconciler task approve {task} --reason "理由"`。商城库存不会改动。
+      zh: 如果发货会同时调低库存视图的 `total` 和 `sold`，请确认 `seckill.order_evidence` 把已发货订单标为有效，并让库存视图改为只提供 `free`，不要批准。否则，如果商城的数字是对的，请从 Redis 撤回这些库存：`reconciler task approve {task} --reason "理由"`。商城库存不会改动。
     - en: If it is wrong, correct the shop's stock table. The task then closes after the next reconciliation.
       zh: 如果商城的数字有误，请修正库存表，任务会在下一次对账后自动结束。
     - en: 'To have the daemon lower the stock in Redis automatically from now on, set `stock.follow: down`.'
