@@ -36,7 +36,8 @@ func (s *Store) LongUnitWaits(ctx context.Context) ([]UnitWait, error) {
 		err = row.Scan(&w.Scope.ActivityID, &w.Scope.SKUID, &w.Scope.Version, &w.Scope.Bucket, &w.ID, &w.Lasted)
 		return w, err
 	}, `SELECT activity_id, sku_id, activity_version, bucket_id, reservation_id, statement_timestamp() - noted_at FROM (
-			SELECT o.* FROM seckill.order_without_unit AS o JOIN seckill.scope USING (activity_id, sku_id, activity_version, bucket_id)
+			SELECT activity_id, sku_id, activity_version, bucket_id, reservation_id, noted_at
+			FROM seckill.order_without_unit JOIN seckill.scope USING (activity_id, sku_id, activity_version, bucket_id)
 			WHERE noted_at <= statement_timestamp() - $1::interval AND retention_until > statement_timestamp()
 			  AND NOT EXISTS (SELECT FROM seckill.accepted_difference WHERE subject = reservation_id)
 			ORDER BY row_number() OVER (PARTITION BY activity_id, sku_id, activity_version ORDER BY noted_at), noted_at LIMIT $2) AS oldest
