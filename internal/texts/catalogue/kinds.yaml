@@ -1276,8 +1276,10 @@ order_created_without_order:
         accept --reason "why"`.
       zh: 如果不补订单而直接履约，请保持库存占用：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
-    en: The unit will not be resold, but notify the order team today.
-    zh: 这件库存不会被再次卖出，但请当天通知订单团队。
+    en: >-
+      Decide soon if regular orders share the stock row, or it is running out. Redis keeps the unit reserved, but a failover
+      or restore has also undone its deduction, so other orders can take the goods.
+    zh: 如果库存行与普通订单共用或即将售完，请尽快处理。Redis 仍保留这件库存，但主从切换或恢复也撤销了它的扣减，其他订单可能占用这件货。
 
 order_after_fence:
   title:
