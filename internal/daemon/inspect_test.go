@@ -13,12 +13,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -123,6 +126,42 @@ func TestInspectNamesTheHaltUntilAReleaseIsApproved(t *testing.T) {
 	}
 	if e, err := i.Reservation(t.Context(), id, inspect.In{}); err != nil || len(e.Next.Tasks) > 0 {
 		t.Errorf("approved: %+v, %v", e.Next, err)
+	}
+}
+
+func TestInspectFindsAnOrderThatCommitsBetweenItsReads(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.Shared(t))
+	id := s.reserve(time.Hour)
+	s.walk(id, reservation.StatusEnqueued)
+
+	clients, err := redisstore.Open(t.Context(), s.config.Redis)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer clients.Close()
+
+	ordered := false
+	clients.Reading.AddHook(stacktest.AroundPipelines(func(_ context.Context, commands []redis.Cmder, send func() error) error {
+		if !ordered && strings.Contains(fmt.Sprint(commands), id) {
+			ordered = true
+			s.mustOrder(id)
+			s.walk(id, reservation.StatusOrderCreated)
+			s.redis.HDel(t.Context(), s.scope.ReservationKey(id), "message_id")
+		}
+
+		return send()
+	}))
+
+	i := s.inspector(nil)
+	if i.Stores.Redis, err = redisstore.New(clients, patience); err != nil {
+		t.Fatal(err)
+	}
+
+	e, err := i.Reservation(t.Context(), id, inspect.In{})
+	if err != nil || len(e.Record.Orders) != 1 || e.Against != nil {
+		t.Errorf("the story is %q, with the orders %v: %v", e.Story.EN, e.Record.Orders, err)
 	}
 }
 

@@ -177,8 +177,8 @@ func (i *Inspector) decide(ctx context.Context, e *Explanation, m reservation.Me
 		if e.Messages.Unread() {
 			addUnread(&e.Unread, SourceRocketMQ, errors.New(joined(e.Messages.Cause, e.Messages.Detail)))
 		}
-		i.readRecord(ctx, e)
 	}
+	i.readRecord(ctx, e) // an order may have committed since the first read, and Redis may already show it
 	e.Input = reservation.Input{Member: m, NowMS: now, Policy: i.Config.Policy(), Orders: e.orders(m), Messages: e.Messages}
 	e.Action, e.Decided = reservation.Decide(e.Input), true
 	if !hasUnread(*e, SourcePostgres) {
