@@ -54,14 +54,17 @@ func TestStatusWhenASynchronousStandbyIsMissing(t *testing.T) {
 	}
 	defer requireStandby("") // or dropping the database would hang
 
-	for _, c := range []struct{ standby, first, next string }{
-		{"east", "Buyers may be getting no orders.", "Next: Restore the standby"},
-		{"", "", "Next: RocketMQ"}, // this shop has no broker
+	for _, c := range []struct {
+		standby, first, next string
+		exit                 int
+	}{
+		{"east", "Buyers may be getting no orders.", "Next: Restore the standby", exitIncomplete},
+		{"", "", "Next: RocketMQ", 0}, // this shop has no broker
 	} {
 		requireStandby(c.standby)
 		stacktest.Eventually(t, func() string {
-			if _, out, _ := r.program("status"); !strings.HasPrefix(out, c.first) || !strings.Contains(out, c.next) {
-				return out
+			if exit, out, _ := r.program("status"); exit != c.exit || !strings.HasPrefix(out, c.first) || !strings.Contains(out, c.next) {
+				return fmt.Sprintf("exit status %d\n%s", exit, out)
 			}
 
 			return ""

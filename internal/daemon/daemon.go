@@ -137,7 +137,7 @@ func Open(ctx context.Context, o Options) (_ *Daemon, err error) {
 		return nil, err
 	}
 	redisstore.RememberSnapshots(d.Redis, d.comparing.Redis, d.Monitor.ProbeStore())
-	d.rocketMQErr = d.probeRocketMQ
+	d.rocketMQErr = d.Stores.RocketMQErr
 	d.webhook = d.newWebhook()
 	return d, nil
 }

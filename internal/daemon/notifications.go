@@ -94,8 +94,3 @@ func (d *Daemon) StatusSummary(ctx context.Context) inspect.StatusSummary {
 
 // RocketMQErr says why RocketMQ does not answer, if so.
 func (d *Daemon) RocketMQErr(ctx context.Context) error { return d.rocketMQErr(ctx) }
-
-func (d *Daemon) probeRocketMQ(ctx context.Context) error {
-	health, _ := d.Evidence.Probe(ctx) // its error is about PostgreSQL
-	return health.Err()
-}

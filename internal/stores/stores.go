@@ -197,6 +197,18 @@ func (s *Stores) PingRocketMQ(ctx context.Context) error {
 	return errors.Join(err, health.Err())
 }
 
+// RocketMQErr says why RocketMQ does not answer, if so. It does not ask while PostgreSQL cannot commit, because the
+// probe would hang on recording the queues. The status summary then reports that outage.
+func (s *Stores) RocketMQErr(ctx context.Context) error {
+	if missing, err := s.Postgres.StandbyMissing(ctx); err == nil && missing {
+		return nil
+	}
+
+	health, _ := s.Evidence.Probe(ctx) // its error is about PostgreSQL
+
+	return health.Err()
+}
+
 // OpenPostgres connects to PostgreSQL alone, unguarded, and checks the schema's
 // version. name shows in pg_stat_activity.
 func OpenPostgres(ctx context.Context, c config.Postgres, name string) (*pgstore.Store, error) {

@@ -77,11 +77,10 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		s.PostgresErr = i.readPostgres(ctx, f, &s)
 	}
 	switch {
-	case s.PostgresErr == nil && f.commitsHang(): // the probe and the check of reselling would wait for their own commits
+	case s.PostgresErr == nil && f.commitsHang(): // the check of reselling would wait for its own commit
 		s.Incomplete = append(s.Incomplete, f.PostgresErr.Error())
 	case s.PostgresErr == nil:
-		health, _ := i.Stores.Evidence.Probe(ctx) // its error is about PostgreSQL
-		f.RocketMQErr = health.Err()
+		f.RocketMQErr = i.Stores.RocketMQErr(ctx)
 	case errors.Is(s.PostgresErr, pgstore.ErrUnavailable):
 		f.PostgresErr, s.Mode = s.PostgresErr, mode.State{Configured: i.Config.Mode, Unread: s.PostgresErr}
 		s.Incomplete = append(s.Incomplete, s.PostgresErr.Error())
