@@ -73,7 +73,7 @@ func (c notification) opening() texts.Text {
 		return texts.Say("call.worse")
 	case c.worse():
 		return texts.Say("call.reminder")
-	case onlyReminders(c.firing):
+	case onlyReminders(c.firing) && !c.atRisk:
 		return texts.Say("call.over")
 	default:
 		return texts.Say("call.better")

@@ -17,7 +17,7 @@ import (
 
 // readingOf makes a reading with a trouble for each letter: w and v warn, b is bad, m risks money, h halts, r is an outage
 // of RocketMQ, p is one of PostgreSQL, and s is a warning that notifies nobody. d is a doubt, and H the halt h under a new task.
-// z is the reminder of a pause. With u, w could not be checked. l is a doubt about lost commits.
+// z is the reminder of a pause. With u, w could not be checked. l is a loss of commits.
 // With q, h has a new task that may be maintenance.
 func readingOf(letters string) reading {
 	r := reading{StatusSummary: inspect.StatusSummary{Level: inspect.Good, PostgresDown: strings.Contains(letters, "p")}}
@@ -38,7 +38,7 @@ func readingOf(letters string) reading {
 		if l != "s" {
 			r.troubles = append(r.troubles, inspect.Trouble{
 				Key: strings.ToLower(l), Title: texts.Verbatim(strings.ToLower(l)), Halt: map[string]int64{"h": 1, "H": 2}[l], Outage: l == "r" || l == "p", Money: l == "m",
-				Doubt: l == "d" || l == "l", LostData: l == "l", Reminder: l == "z",
+				Doubt: l == "d", LostData: l == "l", Reminder: l == "z",
 			})
 		}
 	}
@@ -126,8 +126,9 @@ func TestWhenANotificationIsSent(t *testing.T) {
 		"a trouble as another ends":  {[]phase{{"w", 9}, {"", 11}, {"b", 9}}, "worse seen:w, worse seen:b"},
 		"a blip delays an all-clear": {[]phase{{"w", 9}, {"", 11}, {"v", 2}, {"", 2}}, "worse seen:w, over seen:"},
 		"a halt ends in an outage":   {[]phase{{"rh", 9}, {"rw", 20}}, "worse halt seen:rh, better lifted seen:rw"},
-		"a failover loses orders":    {[]phase{{"p", 9}, {"l", 18}, {"m", 9}}, "worse seen:p, worse seen:m"},
-		"it loses other commits":     {[]phase{{"p", 9}, {"l", 18}, {"", 20}}, "worse seen:p, over seen:"},
+		"a failover loses orders":    {[]phase{{"p", 9}, {"l", 18}, {"m", 9}}, "worse seen:p, worse seen:l, better seen:l, worse seen:m"},
+		"it loses other commits":     {[]phase{{"p", 9}, {"l", 1}, {"", 20}}, "worse seen:p, worse seen:l, over seen:"},
+		"a loss outlasts its halt":   {[]phase{{"hl", 2}, {"l", 12}, {"", 20}}, "worse halt seen:hl, better lifted seen:l, over seen:"},
 		"a halt without PostgreSQL":  {[]phase{{"h", 9}, {"p", 200}, {"h", 20}}, "worse halt seen:h, worse seen:p, better seen:h"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -147,7 +148,8 @@ func TestWhenANotificationIsSent(t *testing.T) {
 func TestAFormerLeaderOnlyEndsWhatItBegan(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, mayNotify := newServices(), true
+		s := newServices()
+		mayNotify := true
 		play(t, s, notifying("http://chat.invalid"), func() bool { return mayNotify }, []phase{{"p", 9}, {"", 1}, {"w", 20}, {"h", 20}}, func(phase int) { mayNotify = phase == 0 })
 		if got := gist(s.messages("slack")); got != "worse seen:p, over seen:w" {
 			t.Errorf("calls: %s", got)
@@ -158,7 +160,8 @@ func TestAFormerLeaderOnlyEndsWhatItBegan(t *testing.T) {
 func TestAFormerLeaderLiftsNoHaltThatHasReturned(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, mayNotify := newServices(), true
+		s := newServices()
+		mayNotify := true
 		phases := []phase{{"h", 5}, {"h", 1}, {"H", 20}, {"", 20}}
 
 		play(t, s, notifying("http://chat.invalid"), func() bool { return mayNotify }, phases, func(phase int) { mayNotify = phase == 0 })
@@ -169,18 +172,30 @@ func TestAFormerLeaderLiftsNoHaltThatHasReturned(t *testing.T) {
 	})
 }
 
-func TestAFormerLeadersAllClearWaitsWhileMoneyIsAtRisk(t *testing.T) {
+func TestAFormerLeaderGivesNoAllClearBesideARisk(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s, mayNotify := newServices(), true
-		phases := []phase{{"p", 9}, {"l", 18}, {"m", 40}, {"", 20}}
 
-		play(t, s, notifying("http://chat.invalid"), func() bool { return mayNotify }, phases, func(phase int) { mayNotify = phase == 0 })
+	for name, c := range map[string]struct {
+		phases []phase
+		want   string
+	}{
+		"brief risks":    {[]phase{{"p", 9}, {"p", 1}, {"l", 18}, {"m", 18}, {"", 20}}, "worse seen:p, over seen:"},
+		"a lasting task": {[]phase{{"p", 9}, {"p", 1}, {"l", 18}, {"m", 500}}, "worse seen:p, better seen:m"},
+		"a lasting loss": {[]phase{{"p", 9}, {"p", 1}, {"l", 500}}, "worse seen:p, better seen:l"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newServices()
+				mayNotify := true
 
-		if got := gist(s.messages("slack")); got != "worse seen:p, over seen:" {
-			t.Errorf("notifications: %s", got)
-		}
-	})
+				play(t, s, notifying("http://chat.invalid"), func() bool { return mayNotify }, c.phases, func(phase int) { mayNotify = phase == 0 })
+
+				if got := gist(s.messages("slack")); got != c.want {
+					t.Errorf("got %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
 }
 
 // A channel that is down holds up no other. Once it is back, it gets the present and no backlog.

@@ -47,7 +47,8 @@ type state struct {
 	firing    []incident // sorted by key
 	summary   inspect.StatusSummary
 	healthy   bool      // the status summary shows no trouble other than reminders
-	worsening bool      // the status summary shows a trouble that is about to fire, or a financial risk that has not fired
+	worsening bool      // the status summary shows a trouble that is about to fire, or a new risk that has not fired
+	atRisk    bool      // it shows a financial risk or lost commits that have not fired here
 	changedAt time.Time // when an incident last fired or resolved
 }
 
@@ -106,7 +107,11 @@ func (w *watcher) poll(r reading, mayNotify bool) state {
 func (w *watcher) show(r reading, mayNotify bool) {
 	w.current.summary = r.StatusSummary
 	w.current.healthy = !slices.ContainsFunc(r.troubles, func(t inspect.Trouble) bool { return !t.Reminder })
-	w.current.worsening = (mayNotify && w.aboutToFire(r.troubles)) || w.hasUnreportedRisk(r.troubles)
+
+	risks := w.unreportedRisks(r.troubles)
+	newRisk := slices.ContainsFunc(risks, func(risk *incident) bool { return risk.hits < pollsToFireUnconfirmed })
+	w.current.atRisk = len(risks) > 0
+	w.current.worsening = newRisk || (mayNotify && w.aboutToFire(r.troubles))
 }
 
 // aboutToFire reports whether one of the troubles that a poll has found will fire within a minute, unless it ends.
@@ -121,12 +126,16 @@ func (w *watcher) aboutToFire(troubles []inspect.Trouble) bool {
 	})
 }
 
-// hasUnreportedRisk reports whether money may be at risk through a trouble that has not fired here. After a failover,
-// that is often the former leader, whose all-clear for the outage would contradict the new one.
-func (w *watcher) hasUnreportedRisk(troubles []inspect.Trouble) bool {
-	return slices.ContainsFunc(troubles, func(t inspect.Trouble) bool {
-		return (t.Money || t.LostData) && w.incidents[t.Key].firingSince.IsZero()
-	})
+// unreportedRisks returns the troubles that may put money at risk and have not fired here. On a former leader they never
+// fire, so they delay its all-clear only for as long as the new leader may take to report them.
+func (w *watcher) unreportedRisks(troubles []inspect.Trouble) (risks []*incident) {
+	for _, t := range troubles {
+		if known := w.incidents[t.Key]; (t.Money || t.LostData) && known.firingSince.IsZero() {
+			risks = append(risks, known)
+		}
+	}
+
+	return risks
 }
 
 // idle reports whether no incident is pending or firing.
@@ -208,7 +217,7 @@ func (w *watcher) awaitsRecovery(r *incident) bool {
 
 // firesDuringOutage is false for an outage's symptoms, such as waiting buyers and tasks. They are suppressed until it ends.
 func (r *incident) firesDuringOutage() bool {
-	return r.Outage || r.Halt != 0 || r.Money || r.Key == badKey
+	return r.Outage || r.Halt != 0 || r.Money || r.LostData || r.Key == badKey
 }
 
 // hit records a poll that found the trouble.
@@ -237,5 +246,5 @@ func (w *watcher) readyToFire(r *incident) bool {
 	if r.Doubt {
 		return time.Since(r.pendingSince) >= pollsToFireUnconfirmed*w.every
 	}
-	return r.Halt != 0 || r.hits >= pollsToFire
+	return r.Halt != 0 || r.LostData || r.hits >= pollsToFire
 }

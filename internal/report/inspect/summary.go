@@ -339,11 +339,11 @@ type facts struct {
 	seen           pgstore.Observations
 	pauses         map[reservation.Scope]pgstore.Pauses
 	rolls          map[reservation.VersionID]unfinishedRoll
-	fenceErr       error                      // why the order trigger holds releases back
-	authorityErr   error                      // why this PostgreSQL may not be the one that decides
-	compared       pgstore.RunSummary         // the newest reconciliation of everything
-	comparedDeeply time.Time                  // when the newest deep one that read everything began
-	lostCommits    bool                       // since the newest began
+	fenceErr       error              // why the order trigger holds releases back
+	authorityErr   error              // why this PostgreSQL may not be the one that decides
+	compared       pgstore.RunSummary // the newest reconciliation of everything
+	comparedDeeply time.Time          // when the newest deep one that read everything began
+	lost           lostCommits
 	drifts         []pgstore.Drift            // of the newest
 	withoutUnit    []pgstore.SaleImpact       // active orders for which Redis holds no unit
 	awaitingUnit   map[reservation.Scope]bool // the buckets in which such an order is recorded as waiting
@@ -443,7 +443,7 @@ func (f *facts) readLastReconciliation(ctx context.Context) error {
 	if f.compared.ID != "" && f.compared.Verdict != reconcile.VerdictConsistent {
 		f.drifts, err = f.Postgres.Runs.Drifts(ctx, f.compared.ID)
 	}
-	return cmp.Or(err, f.readLostCommits(ctx, runs))
+	return cmp.Or(err, f.readLostCommits(ctx))
 }
 
 // notesOfEnded is how many ended scopes are asked which PostgreSQL decides. The job refence asks all, and opens a task.

@@ -151,7 +151,7 @@ func (l *problems) first(id reservation.VersionID, fits func(Problem) bool) (fou
 
 // causes returns what stands in the way whether or not anybody is harmed yet.
 func (f *facts) causes(s sales) *problems {
-	all := problemsOf(slices.Concat(f.outages(s), f.idleDaemon(s), f.rebuildsFirst(f.openTasks()), f.warnings(s)))
+	all := problemsOf(slices.Concat(f.outages(s), f.idleDaemon(s), f.rebuildsFirst(f.openTasks()), f.lossOfCommits(), f.warnings(s)))
 	for _, live := range append(f.haltsWithoutTask(), s.problems...) {
 		// The task knows more. Above all, nobody should resume a sale that is paused for a repair.
 		task := all.first(live.version, func(task Problem) bool {
@@ -517,7 +517,7 @@ type Trouble struct {
 
 	Reminder   bool // of a deliberate pause, so it is never critical
 	HoldsUnits bool // it is why units are off sale
-	LostData   bool // orders may be among it, and no reconciliation has looked yet
+	LostData   bool // PostgreSQL has lost commits
 
 	// Affected counts buyers, units or orders by activity. The key "" holds those of no single activity.
 	Affected map[string]int64

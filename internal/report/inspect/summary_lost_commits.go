@@ -6,33 +6,70 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
 const kindLostCommits = "lost_commits"
 
-// readLostCommits finds out whether PostgreSQL has lost commits since the newest reconciliation began. The halt for that
-// can end within a second, but only a reconciliation finds the lost orders.
-func (f *facts) readLostCommits(ctx context.Context, runs []pgstore.RunSummary) error {
-	var began time.Time
-	for _, r := range runs {
-		began = latest(began, r.StartedAt)
+// lossOutlastsHalt spans several polls of the notifier, so that it sees a loss however soon a reconciliation follows.
+const lossOutlastsHalt = time.Minute
+
+// lostCommits describes the commits that PostgreSQL has lost. Their halt can end within a second, but only a
+// reconciliation finds the lost orders.
+type lostCommits struct {
+	recent     bool // their halt is open, or has just ended
+	unexamined bool // no complete reconciliation has begun since
+}
+
+func (f *facts) readLostCommits(ctx context.Context) error {
+	examinedAt, err := f.Postgres.Runs.LastCompleteStart(ctx)
+	if err != nil {
+		return err
 	}
 
 	const wholeInstallation = ""
-	ended, err := f.Postgres.Tasks.DecidedSince(ctx, []string{wholeInstallation}, began)
+	recently := f.now.Add(-lossOutlastsHalt)
+	since := slices.MinFunc([]time.Time{examinedAt, recently}, time.Time.Compare)
+	ended, err := f.Postgres.Tasks.DecidedSince(ctx, []string{wholeInstallation}, since)
 
-	f.lostCommits = slices.ContainsFunc(ended, func(t pgstore.Task) bool {
-		return t.Kind == reservation.TaskPostgresChanged && t.Detail == pgauthority.DetailLoss && t.LastSeenAt.After(began)
-	})
+	for _, t := range slices.Concat(f.tasks, ended) {
+		if reportsLoss(t) {
+			f.lost.recent = f.lost.recent || t.DecidedAt.IsZero() || t.DecidedAt.After(recently)
+			f.lost.unexamined = f.lost.unexamined || t.LastSeenAt.After(examinedAt)
+		}
+	}
 
 	return err
 }
 
-func (f *facts) doubtLostCommits(add addDoubt) {
-	p := Problem{Title: texts.Say("problem.lost_commits"), Step: texts.Say("problem.lost_commits_step"), Path: "/reports", kind: kindLostCommits}
+func reportsLoss(t pgstore.Task) bool {
+	return t.Kind == reservation.TaskPostgresChanged && t.Detail == pgauthority.DetailLoss
+}
 
-	add(f.lostCommits, []string{OrdersWithoutStock}, stopsWork, p)
+// lossOfCommits notifies even if no sale is on, because payments and cancellations may be lost too.
+func (f *facts) lossOfCommits() []Problem {
+	if !f.lost.recent && !f.lost.unexamined {
+		return nil
+	}
+
+	var search texts.Text
+	switch {
+	case f.lost.unexamined && f.compared.Verdict == reconcile.VerdictIncomplete:
+		search = texts.Sentences(texts.Say("problem.lost_commits_incomplete"), texts.Say("problem.incomplete_step", "run", f.compared.ID))
+	case f.lost.unexamined:
+		search = texts.Say("problem.lost_commits_search")
+	}
+
+	return []Problem{{
+		Title: texts.Say("problem.lost_commits"), Step: texts.Sentences(search, texts.Say("problem.lost_commits_step")), Path: "/reports",
+		rank: rankRest, notifies: atOnce, kind: kindLostCommits, risk: taskkind.NoRisk,
+	}}
+}
+
+func (f *facts) doubtLostCommits(add addDoubt) {
+	add(f.lost.unexamined, []string{OrdersWithoutStock}, func(c Problem) bool { return c.kind == kindLostCommits }, Problem{})
 }

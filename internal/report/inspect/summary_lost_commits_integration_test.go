@@ -6,14 +6,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestLostCommitsAreADoubtUntilAReconciliationHasLooked(t *testing.T) {
+func TestLostCommitsNotifyUntilAReconciliationHasLooked(t *testing.T) {
 	t.Parallel()
 
 	shop := saletest.NewShop(t, stacktest.Shared(t), "seckill_daemon")
@@ -22,49 +24,87 @@ func TestLostCommitsAreADoubtUntilAReconciliationHasLooked(t *testing.T) {
 	begin := func(run string) {
 		saletest.Exec(t, shop.DB, `INSERT INTO seckill.reconcile_run (run_id, mode, started_at, started_by) VALUES ($1, 'quick', clock_timestamp(), 'test')`, run)
 	}
-	finish := func(run string) {
-		saletest.Exec(t, shop.DB, `UPDATE seckill.reconcile_run SET finished_at = clock_timestamp(), verdict = 'consistent' WHERE run_id = $1`, run)
+	finish := func(run, verdict string) {
+		saletest.Exec(t, shop.DB, `UPDATE seckill.reconcile_run SET finished_at = clock_timestamp(), verdict = $2 WHERE run_id = $1`, run, verdict)
 	}
-	haltBriefly := func(detail string) {
-		halt := reservation.TaskReport{Kind: reservation.TaskPostgresChanged, Cause: "timeline_changed", Count: 1, Detail: detail}
-		if err := store.ReportTasks(t.Context(), []reservation.TaskReport{halt}); err != nil {
+	halt := func(detail string) {
+		report := reservation.TaskReport{Kind: reservation.TaskPostgresChanged, Cause: "timeline_changed", Count: 1, Detail: detail}
+		if err := store.ReportTasks(t.Context(), []reservation.TaskReport{report}); err != nil {
 			t.Fatal(err)
 		}
+	}
+	endHalt := func() {
 		saletest.Exec(t, shop.DB, `UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp() WHERE state = 'open'`)
 	}
-	want := func(when, level string) {
+
+	circumstances := map[string]func(*facts){
+		"on sale": func(*facts) {},
+		"no sale": func(f *facts) {
+			f.Scopes = nil
+			f.Snapshots = nil
+		},
+		"no leader": func(f *facts) { f.lease.Held = false },
+	}
+
+	// want reads the summary after that delay. Without advice, it expects no notification.
+	want := func(when string, delay time.Duration, advice string) {
 		t.Helper()
 
-		f := healthy()
-		f.Postgres = store
-		if err := f.readLastReconciliation(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		for name, change := range circumstances {
+			f := healthy()
+			f.Postgres = store
+			f.now = time.Now().Add(delay)
+			f.compared = pgstore.RunSummary{}
+			change(f)
 
-		h := f.summary()
-		if h.Money.Level != level || strings.Contains(h.Next.Detail.EN, "reconciler reconcile") == (level == Good) {
-			t.Errorf("%s: %s %s, want the level %s", when, h.Summary(), h.Next.Detail, level)
-		}
-		if slices.ContainsFunc(h.Troubles(), func(t Trouble) bool { return t.LostData }) == (level == Good) {
-			t.Errorf("%s: the notifier is told %+v", when, h.Troubles())
+			var err error
+			if f.tasks, err = store.Tasks.List(t.Context(), pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
+				t.Fatal(err)
+			}
+			if err := f.readLastReconciliation(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+
+			h := f.summary()
+			notifies := slices.ContainsFunc(h.Troubles(), func(t Trouble) bool { return t.LostData && !t.Doubt })
+			advises := slices.ContainsFunc(h.Todo, func(p Problem) bool { return p.kind == kindLostCommits && strings.HasPrefix(p.Step.EN, advice) })
+			if wanted := advice != ""; notifies != wanted || advises != wanted {
+				t.Errorf("%s, %s: want the advice %q; troubles: %+v", when, name, advice, h.Troubles())
+			}
+			if strings.Contains(advice, "lost orders") && h.Money.Level == Good {
+				t.Errorf("%s, %s: %s", when, name, h.Summary())
+			}
 		}
 	}
 
+	const search = "To find lost orders"
+
 	begin("first")
-	finish("first")
-	haltBriefly("")
-	want("after a switchover that lost nothing", Good)
+	finish("first", "consistent")
+	halt("")
+	endHalt()
+	want("after a switchover that lost nothing", 0, "")
 
 	begin("overtaken")
-	haltBriefly(pgauthority.DetailLoss)
-	want("after a loss", Warn)
+	halt(pgauthority.DetailLoss)
+	want("during the halt", 0, search)
 
-	finish("overtaken")
-	want("after a run that began before the loss", Warn)
+	endHalt()
+	want("after the halt", time.Hour, search)
 
-	begin("later")
-	want("during a later run", Warn)
+	finish("overtaken", "consistent")
+	want("after a run that began before the loss", time.Hour, search)
 
-	finish("later")
-	want("after it", Good)
+	begin("partial")
+	finish("partial", "incomplete")
+	want("after an incomplete run", time.Hour, "Only a complete reconciliation rules out lost orders. The cause may be over")
+
+	begin("complete")
+	finish("complete", "consistent")
+	want("after a complete run that preceded the next poll", 15*time.Second, "Check your recent payments")
+	want("long after it", time.Hour, "")
+
+	begin("unrelated")
+	finish("unrelated", "incomplete")
+	want("after another incomplete run", time.Hour, "")
 }

@@ -187,7 +187,7 @@ var free = []string{
 	"ConsumerGroup", "NewestConsumerClaims", "NoteGroupProgress", "NotePOP",
 
 	// Which server decides. When a check restores fences, it goes through Fence.
-	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "LiveScopes", "ReadLiveAuthorityRecords", "NewestFences", "ReadAuthorityRecords", "ReportOtherServer",
+	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "StandbyMissing", "LiveScopes", "ReadLiveAuthorityRecords", "NewestFences", "ReadAuthorityRecords", "ReportOtherServer",
 
 	// What Redis should offer.
 	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Doubts", "Indebted", "Leftovers", "Owed", "Recipients", "ShopCounters",
@@ -197,7 +197,7 @@ var free = []string{
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "ShopStocks", "StockCaps",
 
 	// Jobs, the lease and the mode.
-	"Jobs.Control", "Registry.Revision", "Registry.ActivityRevisions", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
+	"Jobs.Control", "Registry.Revision", "Registry.ActivityRevisions", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LastCompleteStart", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
 	"RequestFollowUp", "TakeRunRequests",
 
 	// Which closed buckets can get no further order.

@@ -336,6 +336,18 @@ func (s Runs) Last(ctx context.Context) ([]RunSummary, error) {
 		ORDER BY m.mode`)
 }
 
+// LastCompleteStart is when the newest run that read everything began, or zero if there is none.
+func (s Runs) LastCompleteStart(ctx context.Context) (time.Time, error) {
+	var began *time.Time
+
+	err := s.pool.QueryRow(ctx, `SELECT max(started_at)
+		FROM (VALUES ('deep'), ('quick')) AS m (mode) CROSS JOIN LATERAL (
+			SELECT started_at FROM seckill.reconcile_run
+			WHERE mode = m.mode AND verdict <> 'incomplete' AND selection = '{}' ORDER BY started_at DESC LIMIT 1) AS r`).Scan(&began)
+
+	return moment(began), failed("find the last complete reconciliation", err)
+}
+
 // DriftFoundOutsideRoutine reports whether a deep run or a run by hand, begun within that time, has found drift.
 func (s Runs) DriftFoundOutsideRoutine(ctx context.Context, within time.Duration) (found bool, _ error) {
 	err := s.pool.QueryRow(ctx, `SELECT EXISTS (SELECT FROM seckill.reconcile_run

@@ -500,11 +500,17 @@ problem.incomplete_step:
   en: 'The cause may be over, so run `reconciler reconcile`. If that is incomplete too, fix what it cannot read. For the earlier result, run `reconciler report show {run}`.'
   zh: 原因可能已消除，请执行 `reconciler reconcile`。若数据仍不完整，请排除它指出的原因。查看上一次的结果：`reconciler report show {run}`。
 problem.lost_commits:
-  en: PostgreSQL has lost recent commits, and no reconciliation has looked for lost orders yet
-  zh: PostgreSQL 丢失了最近的提交，且尚未通过对账查找丢失的订单
+  en: PostgreSQL has lost recent commits
+  zh: PostgreSQL 丢失了最近的提交
+problem.lost_commits_incomplete:
+  en: Only a complete reconciliation rules out lost orders.
+  zh: 只有完整的对账才能排除订单丢失。
+problem.lost_commits_search:
+  en: To find lost orders, wait for the next reconciliation, or run `reconciler reconcile --deep`.
+  zh: 要查找丢失的订单，请等待下一次对账，或执行 `reconciler reconcile --deep`。
 problem.lost_commits_step:
-  en: Wait for the next reconciliation, or run `reconciler reconcile --deep`. Also check your recent payments and cancellations.
-  zh: 请等待下一次对账，或执行 `reconciler reconcile --deep`。同时请核对最近的支付和取消记录。
+  en: Check your recent payments and cancellations.
+  zh: 请核对最近的支付和取消记录。
 problem.not_comparing:
   en: The last three quick reconciliations did not run
   zh: 最近三次快速对账都没有执行
