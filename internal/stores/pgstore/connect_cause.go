@@ -32,13 +32,18 @@ func causeWithoutReply(err error) string {
 	return servicehealth.CauseOnTheWire(errors.Join(failures...))
 }
 
+// joinedErrors is what [errors.Join] returns.
+type joinedErrors interface{ Unwrap() []error }
+
+var _ joinedErrors = errors.Join(errors.ErrUnsupported).(joinedErrors) //nolint:errcheck // its type is private, so this is checked at startup
+
 func connectAttempts(err error) []error {
 	connect, ok := errors.AsType[*pgconn.ConnectError](err)
 	if !ok {
 		return nil
 	}
 
-	joined, ok := connect.Unwrap().(interface{ Unwrap() []error })
+	joined, ok := connect.Unwrap().(joinedErrors)
 	if !ok {
 		return nil
 	}
