@@ -197,8 +197,8 @@ connections_full:
   en: it has reached its connection limit
   zh: 连接数已满
   steps:
-    - en: Close other programs' idle connections, or raise the connection limit for the server or user.
-      zh: 关闭其他程序的空闲连接，或调高服务或该账号的连接数上限。
+    - en: Close other programs' idle connections, or raise the connection limit for the server, the user or the pooler.
+      zh: 关闭其他程序的空闲连接，或调高服务、该账号或连接池的连接数上限。
 memory_full:
   en: it is out of memory
   zh: 内存已满
