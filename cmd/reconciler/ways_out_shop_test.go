@@ -154,7 +154,10 @@ func (s *troubledShop) pastTheTrigger(do func()) {
 // await lets the consumer work until the check passes.
 func (s *troubledShop) await(check func() error) {
 	s.t.Helper()
-	for deadline := time.Now().Add(stacktest.Patience); ; time.Sleep(200 * time.Millisecond) {
+
+	const patience = stacktest.Patience + time.Minute // The warning of lost commits outlasts their halt by a minute.
+
+	for deadline := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
 		s.consume()
 		err := check()
 		if err == nil {
