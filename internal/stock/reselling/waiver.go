@@ -27,7 +27,7 @@ type waiver struct {
 // shows no shortage, and an inherited one takes them for earlier sales.
 func waiverOf(o stockcount.Offer) waiver {
 	w := waiver{total: o.Total, tally: o.Chain.Tally(), hasSurplus: o.Chain.Surplus() > 0, needsAllRounds: o.Chain.EarlierSales() > 0}
-	w.agrees = w.tolerates(o.Difference()) && !w.needsAllRounds && !w.hasSurplus
+	w.agrees = w.tolerates(o.Difference())
 	w.agreed = w.tolerates(o.Corrections.Difference)
 
 	return w

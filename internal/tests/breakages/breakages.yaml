@@ -1142,8 +1142,8 @@
 
 - name: waive max_return despite a surplus
   file: internal/stock/reselling/waiver.go
-  find: " && !w.hasSurplus"
-  replace: " && true"
+  find: "o.Chain.Surplus() > 0"
+  replace: "false"
   package: internal/stock/reselling
   test: TestOnlyARowThatShowsTheRestockWaivesMaxReturn
 
