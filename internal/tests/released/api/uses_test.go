@@ -114,6 +114,8 @@ func _() {
 	_ = reservation.DefaultKey
 	var _ reservation.Keyspace = reservation.DefaultKeyspace
 	var _ func() reservation.Policy = reservation.DefaultPolicy
+	var _ map[reservation.EarlyDelay]bool
+	var _ func() time.Duration = new(reservation.EarlyDelay).Resend
 	var _ map[reservation.Effect]bool
 	var _ reservation.Op = new(reservation.Effect).Op
 	var _ reservation.Scope = new(reservation.Effect).Scope
@@ -180,6 +182,7 @@ func _() {
 	var _ int64 = new(reservation.Input).Refusals
 	var _ reservation.Policy = new(reservation.Input).Policy
 	var _ bool = new(reservation.Input).EarlySendBlocked
+	var _ func(delay reservation.EarlyDelay) (atMS int64, ok bool) = new(reservation.Input).EarlyResendMS
 	var _ func() bool = new(reservation.Input).Stuck
 	var _ map[reservation.Keyspace]bool
 	var _ func(activityID string) string = new(reservation.Keyspace).CurrentVersion
@@ -354,11 +357,13 @@ func _() {
 	var _ func(value string) (reservation.RequestResult, error) = reservation.ParseRequestResult
 	var _ func(tag string) (reservation.Scope, error) = reservation.ParseTag
 	var _ func(from reservation.Status, to reservation.Status) []reservation.Status = reservation.Path
+	var _ func(in reservation.Input, delay reservation.EarlyDelay) (a reservation.Action, atMS int64, ok bool) = reservation.PlanEarly
 	var _ map[reservation.Policy]bool
 	var _ time.Duration = new(reservation.Policy).SendGrace
 	var _ time.Duration = new(reservation.Policy).Settle
 	var _ time.Duration = new(reservation.Policy).Recheck
 	var _ time.Duration = new(reservation.Policy).FirstLook
+	var _ bool = new(reservation.Policy).FirstLookSet
 	var _ string = new(reservation.Policy).LostMessage
 	var _ int64 = new(reservation.Policy).MaxResends
 	var _ string = new(reservation.Policy).DeadLetter
@@ -373,7 +378,11 @@ func _() {
 	var _ *reservation.Template = new(reservation.Policy).Body
 	var _ func(id string, attempt int64) time.Duration = new(reservation.Policy).Backoff
 	var _ func() reservation.Policy = new(reservation.Policy).DuringOutage
+	var _ func() bool = new(reservation.Policy).FollowsHints
+	var _ func() reservation.EarlyDelay = new(reservation.Policy).HintDelay
+	var _ func() bool = new(reservation.Policy).ResendsEarly
 	var _ func() error = new(reservation.Policy).Validate
+	var _ func() reservation.EarlyDelay = new(reservation.Policy).WalkDelay
 	var _ reservation.Probing = reservation.ProbeAllowed
 	var _ reservation.Probing = reservation.ProbeNeeded
 	var _ map[reservation.Probing]bool
@@ -385,6 +394,7 @@ func _() {
 	var _ func() (home reservation.Scope, accepted bool) = new(reservation.Record).EditedFrom
 	var _ func(s reservation.Scope, userID string) (all []reservation.Mismatch) = new(reservation.Record).Mismatches
 	var _ func() string = new(reservation.Record).OwnerDigest
+	var _ reservation.SendRecord = reservation.RecordRepeat
 	var _ reservation.SendRecord = reservation.RecordResend
 	var _ reservation.SendRecord = reservation.RecordSend
 	var _ reservation.SendRecord = reservation.RecordStored
@@ -432,11 +442,14 @@ func _() {
 	var _ int64 = new(reservation.Reservation).SendCount
 	var _ int64 = new(reservation.Reservation).ResendCount
 	var _ int64 = new(reservation.Reservation).LastSentAtMS
+	var _ int64 = new(reservation.Reservation).RepeatedAtMS
 	var _ string = new(reservation.Reservation).Position
 	var _ reservation.OwnFields = new(reservation.Reservation).Own
+	var _ func() int64 = new(reservation.Reservation).AwaitedSinceMS
 	var _ func(name string) (string, bool) = new(reservation.Reservation).Field
 	var _ func() int64 = new(reservation.Reservation).LastAttemptMS
 	var _ func() reservation.MessageQuery = new(reservation.Reservation).MessageQuery
+	var _ func() bool = new(reservation.Reservation).Repeated
 	var _ func() reservation.Scope = new(reservation.Reservation).Scope
 	var _ reservation.Index = reservation.ReservationExpiry
 	var _ map[reservation.RestoreReply]bool
@@ -982,6 +995,7 @@ func _() {
 	var _ lua.SendKind = lua.SendAgain
 	var _ lua.SendKind = lua.SendFirst
 	var _ map[lua.SendKind]bool
+	var _ lua.SendKind = lua.SendRepeat
 	var _ lua.SendKind = lua.SendStored
 	var _ string = lua.SetNextVersionSource
 	var _ string = lua.SetNoteSource
@@ -1225,6 +1239,7 @@ func _() {
 	var _ client.Source = client.FromPostgres
 	var _ client.Source = client.FromRedis
 	var _ client.Gateway
+	var _ func(ctx context.Context, version reservation.VersionID, userID string) (_ client.Found, found bool) = new(client.Gateway).ActiveOrder
 	var _ func(ctx context.Context, activityID string, skuIDs ...string) client.Availability = new(client.Gateway).Availability
 	var _ func() = new(client.Gateway).Close
 	var _ func(out chan<- prometheus.Metric) = new(client.Gateway).Collect
@@ -1303,6 +1318,7 @@ func _() {
 	var _ string = new(client.Query).RequestID
 	var _ string = new(client.Query).ReservationID
 	var _ bool = new(client.Query).CheckOrder
+	var _ bool = new(client.Query).WasQueued
 	var _ client.RedisCatalog
 	var _ func(activityID string, skuID string) (client.Sale, error) = new(client.RedisCatalog).Sale
 	var _ func(prefix string) error = new(client.RedisCatalog).SetKeyPrefix
@@ -1640,6 +1656,7 @@ func _() {
 		var _ func() []reservation.Effect = v.Effects
 		var _ func() reservation.Member = v.Member
 		var _ func() bool = v.Releases
+		var _ func() bool = v.Repeats
 	}
 	_ = new(compensator.Fenced).Lost
 	_ = new(compensator.Fenced).Lost[0]
@@ -1725,13 +1742,25 @@ func _() {
 			var _ bool = v.Absent
 			var _ int = v.Online
 			var _ int64 = v.Lag
+			var _ bool = v.Proxied
+			var _ time.Time = v.ReadAt
 			var _ int64 = v.Passed
 			var _ int64 = v.OldestMS
 			var _ bool = v.Opaque
 			var _ func(position string) (awaits bool, known bool) = v.Awaits
 			var _ float64 = v.PerSecond
 			var _ time.Duration = v.Stuck
+			_ = v.Membership
+			{
+				v := v.Membership
+				_ = v
+				var _ bool = v.HadMembers
+				var _ time.Time = v.EmptySince
+				var _ bool = v.Deserted
+			}
 			var _ func(within time.Duration) bool = v.Drains
+			var _ func() bool = v.MembersKnown
+			_ = v.SameAs
 			var _ func() time.Duration = v.Takes
 		}
 	}
@@ -1801,15 +1830,82 @@ func _() {
 		var _ error = result
 	}
 	var _ func(ctx context.Context, job string) bool = new(fencer.FirstLook).Paused
-	var _ fencer.Messages = new(fencer.FirstLook).Messages
-	var _ fencer.Consumers = new(fencer.FirstLook).Consumers
-	var _ fencer.Settler = new(fencer.FirstLook).Settler
-	var _ fencer.EarlySender = new(fencer.FirstLook).Sender
+	_ = new(fencer.FirstLook).Messages
+	{
+		v := new(fencer.FirstLook).Messages
+		_ = v
+		var _ func(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence = v.Gather
+	}
+	_ = new(fencer.FirstLook).Consumers
+	{
+		v := new(fencer.FirstLook).Consumers
+		_ = v
+		var _ func(activityID string) int = v.GroupOf
+		_ = v.Groups
+		{
+			result := v.Groups(*new(context.Context))
+			_ = result
+			_ = result[0]
+		}
+	}
+	_ = new(fencer.FirstLook).Settler
+	{
+		v := new(fencer.FirstLook).Settler
+		_ = v
+		_ = v.Settle
+	}
+	_ = new(fencer.FirstLook).Sender
+	{
+		v := new(fencer.FirstLook).Sender
+		_ = v
+		var _ func(id string) int64 = v.Refusals
+		_ = v.SendEarly
+	}
 	_ = new(fencer.FirstLook).Controlled
 	_ = new(fencer.FirstLook).Pass
 	{
 		result, _ := new(fencer.FirstLook).Pass(*new(context.Context))
-		var _ fencer.Seen = result
+		_ = result
+		{
+			v := result
+			_ = v
+			_ = v.Waits
+			{
+				v := v.Waits
+				_ = v
+				_ = v.Waits
+				_ = v.Waits[0]
+				{
+					v := v.Waits[0]
+					_ = v
+					var _ string = v.Cause
+					var _ string = v.Why
+					var _ int = v.Group
+					var _ int = v.Buyers
+					var _ time.Duration = v.Longest
+					var _ reservation.VersionID = v.Sale
+					var _ time.Duration = v.Left
+				}
+				_ = v.Groups
+				_ = v.Groups[0]
+				var _ int = v.Declined
+				var _ int = v.Delivered
+				var _ map[string]time.Duration = v.Scopes
+			}
+			_ = v.Waits
+			_ = v.Groups
+			_ = v.Groups[0]
+			var _ int = v.Declined
+			var _ int = v.Delivered
+			var _ map[string]time.Duration = v.Scopes
+			var _ bool = v.Complete
+			var _ []time.Duration = v.Ended
+			var _ map[reservation.Scope]bool = v.Unsent
+			var _ map[reservation.Scope]bool = v.Expired
+			var _ map[reservation.Scope]bool = v.Stuck
+			var _ map[reservation.VersionID]int64 = v.Unreleased
+			_ = v.Unanswered
+		}
 	}
 	{
 		_, result := new(fencer.FirstLook).Pass(*new(context.Context))
@@ -1915,28 +2011,6 @@ func _() {
 	}(nil)
 	var _ fencer.Seen
 	_ = new(fencer.Seen).Waits
-	{
-		v := new(fencer.Seen).Waits
-		_ = v
-		_ = v.Waits
-		_ = v.Waits[0]
-		{
-			v := v.Waits[0]
-			_ = v
-			var _ string = v.Cause
-			var _ string = v.Why
-			var _ int = v.Group
-			var _ int = v.Buyers
-			var _ time.Duration = v.Longest
-			var _ reservation.VersionID = v.Sale
-			var _ time.Duration = v.Left
-		}
-		_ = v.Groups
-		_ = v.Groups[0]
-		var _ int = v.Declined
-		var _ int = v.Delivered
-		var _ map[string]time.Duration = v.Scopes
-	}
 	_ = new(fencer.Seen).Waits
 	_ = new(fencer.Seen).Groups
 	_ = new(fencer.Seen).Groups[0]
