@@ -19,13 +19,14 @@ import (
 // internal types that a program gets from a field or a result.
 type apiWriter struct {
 	imports map[string]bool
+	aliases map[string]types.Object  // the public names of types that were moved, by their full internal names
 	reached map[*types.TypeName]bool // the internal types whose members are used
 	body    strings.Builder
 }
 
 func (s surface) apiProgram(t *testing.T) string {
 	t.Helper()
-	w := &apiWriter{imports: map[string]bool{}, reached: map[*types.TypeName]bool{}}
+	w := &apiWriter{imports: map[string]bool{}, aliases: s.aliases(), reached: map[*types.TypeName]bool{}}
 	for _, p := range s.packages {
 		for _, name := range p.Types.Scope().Names() {
 			if object := p.Types.Scope().Lookup(name); importable(p) && object.Exported() {
@@ -44,24 +45,33 @@ import (
 func _() {
 %s}
 `
-	body := renamedAliases.Replace(w.body.String())
-	source, err := format.Source(fmt.Appendf(nil, file, strings.Join(slices.Sorted(maps.Keys(w.imports)), "\"\n\""), body))
+	source, err := format.Source(fmt.Appendf(nil, file, strings.Join(slices.Sorted(maps.Keys(w.imports)), "\"\n\""), w.body.String()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(source)
 }
 
-// Programs know the types of this package by their aliases in reconcile.
-const aliased = module + "internal/stockcount"
+func (s surface) aliases() map[string]types.Object {
+	aliases := map[string]types.Object{}
+	for _, p := range s.packages {
+		for _, name := range p.Types.Scope().Names() {
+			public := p.Types.Scope().Lookup(name)
+			if _, isType := public.(*types.TypeName); !isType || !importable(p) || !public.Exported() {
+				continue
+			}
 
-// renamedAliases lists the aliases whose name differs from their type's.
-var renamedAliases = strings.NewReplacer("reconcile.Corrections", "reconcile.Booked")
+			// An alias may name another one, and a signature may use either.
+			for alias, ok := public.Type().(*types.Alias); ok; alias, ok = alias.Rhs().(*types.Alias) {
+				aliases[alias.Rhs().String()] = public
+			}
+		}
+	}
+
+	return aliases
+}
 
 func (w *apiWriter) qualify(p *types.Package) string {
-	if p.Path() == aliased {
-		return "reconcile"
-	}
 	w.imports[p.Path()] = true
 	return p.Name()
 }
@@ -80,8 +90,8 @@ func (w *apiWriter) object(name string, object types.Object) {
 	if shape, isInterface := of.Underlying().(*types.Interface); isInterface {
 		methods := types.NewInterfaceType(slices.Collect(shape.Methods()), nil)
 		w.use("*"+value, methods)
-		if spellable(methods) { // whoever implemented it then, implements it now
-			fmt.Fprintf(&w.body, "var _ %s = %s(nil)\n", name, types.TypeString(methods, w.qualify))
+		if w.spellable(methods) { // whoever implemented it then, implements it now
+			fmt.Fprintf(&w.body, "var _ %s = %s(nil)\n", name, w.spell(methods))
 		} else {
 			w.members("(*"+value+")", of)
 		}
@@ -136,8 +146,8 @@ func pointee(of types.Type) types.Type {
 }
 
 func (w *apiWriter) use(expression string, of types.Type) {
-	if spellable(of) {
-		fmt.Fprintf(&w.body, "var _ %s = %s\n", types.TypeString(of, w.qualify), expression)
+	if w.spellable(of) {
+		fmt.Fprintf(&w.body, "var _ %s = %s\n", w.spell(of), expression)
 		return
 	}
 	fmt.Fprintf(&w.body, "_ = %s\n", expression)
@@ -158,12 +168,12 @@ func (w *apiWriter) use(expression string, of types.Type) {
 
 // results uses what a function returns, if a program can write its arguments down.
 func (w *apiWriter) results(function string, of *types.Signature) {
-	if of.Variadic() || !spellable(of.Params()) {
+	if of.Variadic() || !w.spellable(of.Params()) {
 		return
 	}
 	var arguments []string
 	for parameter := range of.Params().Variables() {
-		arguments = append(arguments, "*new("+types.TypeString(parameter.Type(), w.qualify)+")")
+		arguments = append(arguments, "*new("+w.spell(parameter.Type())+")")
 	}
 	for i := range of.Results().Len() {
 		names := slices.Repeat([]string{"_"}, of.Results().Len())
@@ -174,9 +184,34 @@ func (w *apiWriter) results(function string, of *types.Signature) {
 	}
 }
 
-var hiddenType = regexp.MustCompile(`^untyped|` + module + `(internal/|[\w/]+\.[a-z])`)
+var (
+	hiddenType   = regexp.MustCompile(`^untyped|` + module + `(internal/|[\w/]+\.[a-z])`)
+	internalName = regexp.MustCompile(module + `internal/[\w/]+\.\w+`)
+)
 
 // spellable reports whether a program outside this module could write the type down.
-func spellable(of types.Type) bool {
-	return !hiddenType.MatchString(strings.ReplaceAll(of.String(), aliased, module+"reconcile"))
+func (w *apiWriter) spellable(of types.Type) bool {
+	return !hiddenType.MatchString(internalName.ReplaceAllStringFunc(of.String(), func(name string) string {
+		if alias := w.aliases[name]; alias != nil {
+			return alias.Name()
+		}
+
+		return name
+	}))
+}
+
+// spell writes a spellable type down as such a program would.
+func (w *apiWriter) spell(of types.Type) string {
+	source := types.TypeString(of, func(p *types.Package) string {
+		if strings.HasPrefix(p.Path(), module+"internal/") {
+			return p.Path()
+		}
+
+		return w.qualify(p)
+	})
+
+	return internalName.ReplaceAllStringFunc(source, func(name string) string {
+		alias := w.aliases[name]
+		return w.qualify(alias.Pkg()) + "." + alias.Name()
+	})
 }

@@ -1830,82 +1830,15 @@ func _() {
 		var _ error = result
 	}
 	var _ func(ctx context.Context, job string) bool = new(fencer.FirstLook).Paused
-	_ = new(fencer.FirstLook).Messages
-	{
-		v := new(fencer.FirstLook).Messages
-		_ = v
-		var _ func(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence = v.Gather
-	}
-	_ = new(fencer.FirstLook).Consumers
-	{
-		v := new(fencer.FirstLook).Consumers
-		_ = v
-		var _ func(activityID string) int = v.GroupOf
-		_ = v.Groups
-		{
-			result := v.Groups(*new(context.Context))
-			_ = result
-			_ = result[0]
-		}
-	}
-	_ = new(fencer.FirstLook).Settler
-	{
-		v := new(fencer.FirstLook).Settler
-		_ = v
-		_ = v.Settle
-	}
-	_ = new(fencer.FirstLook).Sender
-	{
-		v := new(fencer.FirstLook).Sender
-		_ = v
-		var _ func(id string) int64 = v.Refusals
-		_ = v.SendEarly
-	}
+	var _ fencer.Messages = new(fencer.FirstLook).Messages
+	var _ fencer.Consumers = new(fencer.FirstLook).Consumers
+	var _ fencer.Settler = new(fencer.FirstLook).Settler
+	var _ fencer.EarlySender = new(fencer.FirstLook).Sender
 	_ = new(fencer.FirstLook).Controlled
 	_ = new(fencer.FirstLook).Pass
 	{
 		result, _ := new(fencer.FirstLook).Pass(*new(context.Context))
-		_ = result
-		{
-			v := result
-			_ = v
-			_ = v.Waits
-			{
-				v := v.Waits
-				_ = v
-				_ = v.Waits
-				_ = v.Waits[0]
-				{
-					v := v.Waits[0]
-					_ = v
-					var _ string = v.Cause
-					var _ string = v.Why
-					var _ int = v.Group
-					var _ int = v.Buyers
-					var _ time.Duration = v.Longest
-					var _ reservation.VersionID = v.Sale
-					var _ time.Duration = v.Left
-				}
-				_ = v.Groups
-				_ = v.Groups[0]
-				var _ int = v.Declined
-				var _ int = v.Delivered
-				var _ map[string]time.Duration = v.Scopes
-			}
-			_ = v.Waits
-			_ = v.Groups
-			_ = v.Groups[0]
-			var _ int = v.Declined
-			var _ int = v.Delivered
-			var _ map[string]time.Duration = v.Scopes
-			var _ bool = v.Complete
-			var _ []time.Duration = v.Ended
-			var _ map[reservation.Scope]bool = v.Unsent
-			var _ map[reservation.Scope]bool = v.Expired
-			var _ map[reservation.Scope]bool = v.Stuck
-			var _ map[reservation.VersionID]int64 = v.Unreleased
-			_ = v.Unanswered
-		}
+		var _ fencer.Seen = result
 	}
 	{
 		_, result := new(fencer.FirstLook).Pass(*new(context.Context))
@@ -2011,6 +1944,28 @@ func _() {
 	}(nil)
 	var _ fencer.Seen
 	_ = new(fencer.Seen).Waits
+	{
+		v := new(fencer.Seen).Waits
+		_ = v
+		_ = v.Waits
+		_ = v.Waits[0]
+		{
+			v := v.Waits[0]
+			_ = v
+			var _ string = v.Cause
+			var _ string = v.Why
+			var _ int = v.Group
+			var _ int = v.Buyers
+			var _ time.Duration = v.Longest
+			var _ reservation.VersionID = v.Sale
+			var _ time.Duration = v.Left
+		}
+		_ = v.Groups
+		_ = v.Groups[0]
+		var _ int = v.Declined
+		var _ int = v.Delivered
+		var _ map[string]time.Duration = v.Scopes
+	}
 	_ = new(fencer.Seen).Waits
 	_ = new(fencer.Seen).Groups
 	_ = new(fencer.Seen).Groups[0]
