@@ -79,7 +79,7 @@ func (s *realShop) measureLostMessages(scope reservation.Scope) {
 	second, again := ordered(10, reservation.StatusEnqueued)
 	s.add(result{
 		work: workLostMessage, unit: "s", value: max(first, second), want: bound{atMost: 60},
-		does: "The slowest of 20 buyers whose message the broker acknowledged and then lost.", limit: "`fencer.settle`.",
+		does: "The slowest of 20 buyers whose message the broker acknowledged and then lost.", limit: "The two seconds that early recovery waits after a send, and its search of the topic.",
 	})
 	s.add(result{
 		work: "RocketMQ data read by a repeat search", unit: "KB", value: again / 1000, does: "Only messages newer than the last search are read.",
