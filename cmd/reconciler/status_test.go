@@ -45,14 +45,7 @@ func TestStatusWhenASynchronousStandbyIsMissing(t *testing.T) {
 	r.program("status") // stores the key of user hashes
 	saletest.Exec(t, r.db, `INSERT INTO seckill.manual_task (kind, cause, count) VALUES ('postgres_changed', 'timeline_changed', 1)`)
 
-	requireStandby := func(name string) {
-		for _, sql := range []string{`ALTER SYSTEM SET synchronous_standby_names = '` + name + `'`, `SELECT pg_reload_conf()`} {
-			if _, err := r.db.Exec(context.WithoutCancel(t.Context()), sql); err != nil {
-				t.Error(err)
-			}
-		}
-	}
-	defer requireStandby("") // or dropping the database would hang
+	defer saletest.RequireStandby(t, r.db, "") // or dropping the database would hang
 
 	for _, c := range []struct {
 		standby, first, next string
@@ -61,7 +54,7 @@ func TestStatusWhenASynchronousStandbyIsMissing(t *testing.T) {
 		{"east", "Buyers may be getting no orders.", "Next: Restore the standby", exitIncomplete},
 		{"", "", "Next: RocketMQ", 0}, // this shop has no broker
 	} {
-		requireStandby(c.standby)
+		saletest.RequireStandby(t, r.db, c.standby)
 		stacktest.Eventually(t, func() string {
 			if exit, out, _ := r.program("status"); exit != c.exit || !strings.HasPrefix(out, c.first) || !strings.Contains(out, c.next) {
 				return fmt.Sprintf("exit status %d\n%s", exit, out)

@@ -3,12 +3,12 @@
 package daemon_test
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -21,15 +21,10 @@ func TestTheStatusSummaryCommitsNothingWhileAStandbyIsMissing(t *testing.T) {
 	s.exec(`DELETE FROM seckill.expected_queue`)
 
 	requireStandby := func(name string) {
-		ctx := context.WithoutCancel(t.Context())
-		for _, sql := range []string{`ALTER SYSTEM SET synchronous_standby_names = '` + name + `'`, `SELECT pg_reload_conf()`} {
-			if _, err := s.db.Exec(ctx, sql); err != nil {
-				t.Error(err)
-			}
-		}
+		saletest.RequireStandby(t, s.db, name)
 
 		s.eventually(patience, func() error {
-			if missing, err := d.Postgres.StandbyMissing(ctx); err != nil || missing == (name != "") {
+			if missing, err := d.Postgres.StandbyMissing(t.Context()); err != nil || missing == (name != "") {
 				return err
 			}
 

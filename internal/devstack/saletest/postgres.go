@@ -46,6 +46,18 @@ func Exec(tb testing.TB, db Execer, sql string, args ...any) {
 	}
 }
 
+// RequireStandby sets synchronous_standby_names on a server that the test owns. An empty name requires none.
+// It also works in a cleanup, and returns before the setting is in effect.
+func RequireStandby(tb testing.TB, db Execer, name string) {
+	tb.Helper()
+
+	for _, sql := range []string{`ALTER SYSTEM SET synchronous_standby_names = '` + name + `'`, `SELECT pg_reload_conf()`} {
+		if _, err := db.Exec(context.WithoutCancel(tb.Context()), sql); err != nil {
+			tb.Errorf("%s: %v", sql, err)
+		}
+	}
+}
+
 // Value returns the only column of a query's first row, which must exist.
 func Value[T any](tb testing.TB, db Querier, sql string, args ...any) (value T) {
 	tb.Helper()
