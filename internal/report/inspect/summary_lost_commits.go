@@ -23,6 +23,7 @@ const lossOutlastsHalt = time.Minute
 type lostCommits struct {
 	recent     bool // their halt is open, or has just ended
 	unexamined bool // no complete reconciliation has begun since
+	possible   bool // the server has changed, and no daemon has looked for a loss yet
 }
 
 func (f *facts) readLostCommits(ctx context.Context) error {
@@ -72,4 +73,6 @@ func (f *facts) lossOfCommits() []Problem {
 
 func (f *facts) doubtLostCommits(add addDoubt) {
 	add(f.lost.unexamined, []string{OrdersWithoutStock}, func(c Problem) bool { return c.kind == kindLostCommits }, Problem{})
+	add(f.lost.possible, []string{OrdersWithoutStock}, func(c Problem) bool { return stopsWork(c) || c.kind == "job_paused" },
+		Problem{Title: texts.Say("problem.server_changed"), Step: texts.Say("problem.server_changed_step"), Path: "/jobs", kind: "server_changed"})
 }

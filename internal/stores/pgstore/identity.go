@@ -30,12 +30,36 @@ SELECT system_identifier, coalesce(database_oid, 0), timeline, (wal_position - '
 )
 
 // readIdentity reads one row, or the zero Identity where there is none.
-func readIdentity(ctx context.Context, tx pgx.Tx, sql string) (i pgauthority.Identity, err error) {
-	err = tx.QueryRow(ctx, sql).Scan(&i.SystemIdentifier, &i.Database, &i.Timeline, &i.WALPosition)
+func readIdentity(ctx context.Context, db querier, sql string) (i pgauthority.Identity, err error) {
+	err = db.QueryRow(ctx, sql).Scan(&i.SystemIdentifier, &i.Database, &i.Timeline, &i.WALPosition)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return pgauthority.Identity{}, nil
 	}
 	return i, err
+}
+
+// IdentityChanged reports whether the server has failed over or been restored since the last [Store.CompareIdentity].
+// It changes nothing.
+func (s *Store) IdentityChanged(ctx context.Context) (bool, error) {
+	const action = "read PostgreSQL's identity"
+
+	// The row first, or a comparison in between would make the WAL seem to have gone back.
+	stored, err := readIdentity(ctx, s.pool, storedIdentitySQL)
+	if err != nil {
+		return false, failed(action, err)
+	}
+
+	now, err := readIdentity(ctx, s.pool, identitySQL)
+	if err != nil {
+		return false, failed(action, err)
+	}
+	if now.Timeline == 0 {
+		now.WALPosition = pgauthority.NextCount(stored, nil)
+	}
+
+	why, _ := now.ChangedSince(stored, nil)
+
+	return why != "", nil
 }
 
 // CompareIdentity compares the server with the row of server_identity, with what this process saw

@@ -511,6 +511,12 @@ problem.lost_commits_search:
 problem.lost_commits_step:
   en: Check your recent payments and cancellations.
   zh: 请核对最近的支付和取消记录。
+problem.server_changed:
+  en: PostgreSQL has failed over or been restored, and has not been checked for lost commits yet
+  zh: PostgreSQL 发生了主从切换或被恢复，尚未检查是否丢失提交
+problem.server_changed_step:
+  en: 'Check again in a minute. If this lasts, find the error: `reconciler job list`.'
+  zh: 请一分钟后再看。若仍未消除，请查看错误：`reconciler job list`。
 problem.not_comparing:
   en: The last three quick reconciliations did not run
   zh: 最近三次快速对账都没有执行
