@@ -154,7 +154,7 @@ func (c *consumer) watch(ctx context.Context) {
 	for sleep(ctx, checkInterval) {
 		err := c.orders.check(ctx)
 		if broken.lasts(err, c.status.commits.Load(), time.Now()) {
-			slog.Error("consumer leaves its group, so that other instances get its queues. It rejoins after the repair", "error", err)
+			slog.Error("consumer leaves its group, so that other instances get its queues. It rejoins after the repair; if you change its settings, restart it", "error", err)
 			return
 		}
 
