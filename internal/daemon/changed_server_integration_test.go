@@ -13,11 +13,16 @@ import (
 func TestTheFinancialRiskIsUnknownUntilAChangedPostgresIsChecked(t *testing.T) {
 	t.Parallel()
 
-	for name, change := range map[string]string{
-		"failover":         `timeline = timeline + 1`,
-		"restored volume":  `wal_position = 'FFFF/0'`,
-		"restored dump":    `system_identifier = system_identifier - 1`,
-		"another database": `database_oid = 1`,
+	const (
+		none    = "No financial risk detected."
+		unknown = "The financial risk cannot be checked."
+	)
+
+	for name, c := range map[string]struct{ change, afterCheck string }{
+		"failover":         {`timeline = timeline + 1`, none},
+		"restore":          {`wal_position = wal_position - 1`, unknown}, // it has lost commits
+		"another cluster":  {`system_identifier = system_identifier - 1`, none},
+		"another database": {`database_oid = 1`, none},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -32,16 +37,14 @@ func TestTheFinancialRiskIsUnknownUntilAChangedPostgresIsChecked(t *testing.T) {
 				}
 			}
 
-			const none = "No financial risk detected."
-
 			s.steps(d, daemon.JobRefence, daemon.JobImpact)
 			wantRisk("before the change", none)
 
-			s.exec(`UPDATE seckill.server_identity SET ` + change)
-			wantRisk("before a check", "The financial risk cannot be checked.")
+			s.exec(`UPDATE seckill.server_identity SET ` + c.change)
+			wantRisk("before a check", unknown)
 
 			s.steps(s.open(), daemon.JobRefence, daemon.JobRefence)
-			wantRisk("after a check that found no loss", none)
+			wantRisk("after a check", c.afterCheck)
 		})
 	}
 }

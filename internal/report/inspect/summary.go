@@ -396,10 +396,6 @@ func (f *facts) readRedis(ctx context.Context) {
 // readPostgres fails if the daemon's own records cannot be read. Any other failure only makes PostgreSQL count as away.
 func (f *facts) readPostgres(ctx context.Context) (err error) {
 	store := f.Postgres
-
-	// Before the tasks, since the check that ends this doubt opens one. The other readings report a server that cannot answer.
-	f.lost.possible, _ = store.IdentityChanged(ctx)
-
 	if f.tasks, err = store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
 		return err
 	}
@@ -480,6 +476,9 @@ func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 	f.postgresDown = f.PostgresErr != nil
 	notes, err := f.Postgres.ReadAuthorityRecords(ctx, f.Redis, asked)
 	f.authorityErr = cmp.Or(err, notes.Err())
+	if err == nil {
+		f.readServerChange(ctx, notes.Name)
+	}
 	for i, note := range notes.Readings {
 		if note.NeverFenced() {
 			f.neverFenced = append(f.neverFenced, notes.Scopes[i])

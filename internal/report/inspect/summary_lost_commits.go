@@ -47,6 +47,20 @@ func (f *facts) readLostCommits(ctx context.Context) error {
 	return err
 }
 
+// readServerChange makes the daemon's comparison, without storing it. A login may lack the permission for either part.
+func (f *facts) readServerChange(ctx context.Context, server string) {
+	var seen []pgauthority.Identity
+
+	if f.redisErr == nil {
+		saved, _ := f.Redis.SavedIdentity(ctx, server)
+		if identity, err := pgauthority.ParseIdentity(saved); err == nil {
+			seen = append(seen, identity)
+		}
+	}
+
+	f.lost.possible, _ = f.Postgres.IdentityChanged(ctx, seen)
+}
+
 func reportsLoss(t pgstore.Task) bool {
 	return t.Kind == reservation.TaskPostgresChanged && t.Detail == pgauthority.DetailLoss
 }
@@ -73,6 +87,6 @@ func (f *facts) lossOfCommits() []Problem {
 
 func (f *facts) doubtLostCommits(add addDoubt) {
 	add(f.lost.unexamined, []string{OrdersWithoutStock}, func(c Problem) bool { return c.kind == kindLostCommits }, Problem{})
-	add(f.lost.possible, []string{OrdersWithoutStock}, func(c Problem) bool { return stopsWork(c) || c.kind == "job_paused" },
+	add(f.lost.possible, []string{OrdersWithoutStock}, stopsWork,
 		Problem{Title: texts.Say("problem.server_changed"), Step: texts.Say("problem.server_changed_step"), Path: "/jobs", kind: "server_changed"})
 }

@@ -39,8 +39,8 @@ func readIdentity(ctx context.Context, db querier, sql string) (i pgauthority.Id
 }
 
 // IdentityChanged reports whether the server has failed over or been restored since the last [Store.CompareIdentity].
-// It changes nothing.
-func (s *Store) IdentityChanged(ctx context.Context) (bool, error) {
+// It changes nothing. Only seenElsewhere shows a restore that took the row of server_identity back.
+func (s *Store) IdentityChanged(ctx context.Context, seenElsewhere []pgauthority.Identity) (bool, error) {
 	const action = "read PostgreSQL's identity"
 
 	// The row first, or a comparison in between would make the WAL seem to have gone back.
@@ -54,10 +54,10 @@ func (s *Store) IdentityChanged(ctx context.Context) (bool, error) {
 		return false, failed(action, err)
 	}
 	if now.Timeline == 0 {
-		now.WALPosition = pgauthority.NextCount(stored, nil)
+		now.WALPosition = pgauthority.NextCount(stored, seenElsewhere)
 	}
 
-	why, _ := now.ChangedSince(stored, nil)
+	why, _ := now.ChangedSince(stored, seenElsewhere)
 
 	return why != "", nil
 }
