@@ -70,6 +70,7 @@ func sellThroughAFailover(t *testing.T, consumer plainshop.ConsumerKind) { //nol
 	unreplicated.Until = time.Now()
 
 	s.awaitWinners()
+	s.awaitLossNoticed()
 	s.Consumer.Resume()
 	s.awaitWinners()
 
@@ -87,6 +88,21 @@ func sellThroughAFailover(t *testing.T, consumer plainshop.ConsumerKind) { //nol
 
 	s.AwaitBalance(plainshop.SKU)
 	s.wantExcusedWinnersFound(history)
+}
+
+// awaitLossNoticed returns once a winner has heard NOT_FOUND. On a busy machine, the apps take long to ask again.
+func (s *busyShop) awaitLossNoticed() {
+	s.t.Helper()
+
+	notFound := func(a answercheck.Answer) bool { return a.Code == answercheck.NotFound }
+
+	stacktest.Await(s.t, "a winner notices the lost reservation", func() bool {
+		return slices.ContainsFunc(s.Clicks(), func(c answercheck.Click) bool {
+			won := slices.IndexFunc(c.Answers, answercheck.Answer.Accepted)
+
+			return won >= 0 && slices.ContainsFunc(c.Answers[won:], notFound)
+		})
+	})
 }
 
 // wantExcusedWinnersFound looks up, by user alone, each buyer who has an excuse and an order.
