@@ -157,7 +157,13 @@ func TestSlowPlanApplySellUndo(t *testing.T) {
 			s.lose(sold[1])
 			s.set("MODE=act")
 			report, _ := s.report(0, "reconcile", "--deep", "--repair", "--yes", "--config", "adoption/config.yaml")
-			s.wantFindings(report, "cancelled_order_holds_stock "+sold[0].ID, "lost_reservation "+sold[1].ID)
+			want := []string{"cancelled_order_holds_stock " + sold[0].ID, "lost_reservation " + sold[1].ID}
+			for _, r := range sold {
+				if b.tellsNone && r.ID != sold[1].ID { // the repair fills in the number that this consumer leaves out
+					want = append(want, "order_renumbered "+r.ID)
+				}
+			}
+			s.wantFindings(report, want...)
 
 			s.wantSaid(s.undo(s.url, false), "FENCED or REJECTED")
 			s.undo(s.url, true)
