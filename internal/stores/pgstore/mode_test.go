@@ -187,7 +187,7 @@ var free = []string{
 	"ConsumerGroup", "NewestConsumerClaims", "NoteGroupProgress", "NotePOP",
 
 	// Which server decides. When a check restores fences, it goes through Fence.
-	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "StandbyMissing", "LiveScopes", "ReadLiveAuthorityRecords", "NewestFences", "ReadAuthorityRecords", "ReportOtherServer",
+	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "StandbyMissing", "IdentityChanged", "LiveScopes", "ReadLiveAuthorityRecords", "NewestFences", "ReadAuthorityRecords", "ReportOtherServer",
 
 	// What Redis should offer.
 	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Doubts", "Indebted", "Leftovers", "Owed", "Recipients", "ShopCounters",
