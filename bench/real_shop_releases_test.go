@@ -69,14 +69,21 @@ func (d drain) asReference() reference {
 	return reference{name: "without buyers", value: d.rate, want: bound{atLeast: minRatioUnderLoad}}
 }
 
-// withJobsPaused runs work once the daemon's jobs have come to rest.
-func (s *realShop) withJobsPaused(work func()) {
+func (s *realShop) pauseJobs(names ...string) (resume func()) {
 	pause := func(paused bool) {
 		must(s.db.Exec(s.ctx, `INSERT INTO seckill.job (name, paused) SELECT unnest($1::text[]), $2
-			ON CONFLICT (name) DO UPDATE SET paused = $2`, daemon.JobNames(), paused))
+			ON CONFLICT (name) DO UPDATE SET paused = $2`, names, paused))
 	}
 	pause(true)
-	defer pause(false)
+
+	return func() { pause(false) }
+}
+
+// withJobsPaused runs work once the daemon's jobs have come to rest.
+func (s *realShop) withJobsPaused(work func()) {
+	resume := s.pauseJobs(daemon.JobNames()...)
+	defer resume()
+
 	s.await("the end of the running jobs", func() bool {
 		window, before := s.config.Reconcile.Settle+time.Second, cpuTime(s.pid) // a reconciliation sleeps before it rechecks
 		time.Sleep(window)

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -74,7 +75,12 @@ func (s *realShop) measureLostMessages(scope reservation.Scope) {
 		s.wantStatus(scope, ids, reservation.StatusOrderCreated)
 		return seconds, bytes
 	}
+
+	// Early recovery would search for the messages that wait for the consumer, and so leave the first search little to read.
+	resume := s.pauseJobs(daemon.JobEarlyRecovery)
 	ordered(stuck) // unsent, so the daemon sends them
+	resume()
+
 	first, window := ordered(10, reservation.StatusEnqueued)
 	second, again := ordered(10, reservation.StatusEnqueued)
 	s.add(result{
