@@ -9,8 +9,8 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// Only a daemon's check shows whether a failover has lost commits, and that may come seconds later, or never.
-func TestTheFinancialRiskIsUnknownUntilAChangedPostgresIsChecked(t *testing.T) {
+// A failover that loses only the orders since the daemon's last check leaves no evidence, so only a reconciliation can rule that out.
+func TestTheFinancialRiskIsUnknownUntilAChangedPostgresIsReconciled(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -18,16 +18,17 @@ func TestTheFinancialRiskIsUnknownUntilAChangedPostgresIsChecked(t *testing.T) {
 		unknown = "The financial risk cannot be checked."
 	)
 
-	for name, c := range map[string]struct{ change, afterCheck string }{
-		"failover":         {`timeline = timeline + 1`, none},
-		"restore":          {`wal_position = wal_position - 1`, unknown}, // it has lost commits
-		"another cluster":  {`system_identifier = system_identifier - 1`, none},
-		"another database": {`database_oid = 1`, none},
+	for name, change := range map[string]string{
+		"failover":         `timeline = timeline + 1`,
+		"restore":          `wal_position = wal_position - 1`,
+		"another cluster":  `system_identifier = system_identifier - 1`,
+		"another database": `database_oid = 1`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
 			s := newSale(t, stacktest.Shared(t))
+			s.config.Reconcile.Deep = "@yearly"
 			d := s.open()
 			wantRisk := func(when, want string) {
 				t.Helper()
@@ -40,11 +41,14 @@ func TestTheFinancialRiskIsUnknownUntilAChangedPostgresIsChecked(t *testing.T) {
 			s.steps(d, daemon.JobRefence, daemon.JobImpact)
 			wantRisk("before the change", none)
 
-			s.exec(`UPDATE seckill.server_identity SET ` + c.change)
+			s.exec(`UPDATE seckill.server_identity SET ` + change)
 			wantRisk("before a check", unknown)
 
 			s.steps(s.open(), daemon.JobRefence, daemon.JobRefence)
-			wantRisk("after a check", c.afterCheck)
+			wantRisk("after a check", unknown)
+
+			s.steps(s.open(), daemon.JobReconcileDeep)
+			wantRisk("after the advised reconciliation", none)
 		})
 	}
 }

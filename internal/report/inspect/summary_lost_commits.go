@@ -13,7 +13,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-const kindLostCommits = "lost_commits"
+const (
+	kindLostCommits   = "lost_commits"
+	kindServerChanged = "server_changed"
+)
 
 // lossOutlastsHalt spans several polls of the notifier, so that it sees a loss however soon a reconciliation follows.
 const lossOutlastsHalt = time.Minute
@@ -23,7 +26,10 @@ const lossOutlastsHalt = time.Minute
 type lostCommits struct {
 	recent     bool // their halt is open, or has just ended
 	unexamined bool // no complete reconciliation has begun since
-	possible   bool // the server has changed, and no daemon has looked for a loss yet
+
+	// A changed server may have lost commits even if nothing shows it: those since the daemon's last check leave no evidence.
+	uncheckedChange    bool // no daemon has seen the change yet
+	unreconciledChange bool // no complete reconciliation has begun since a daemon saw it
 }
 
 func (f *facts) readLostCommits(ctx context.Context) error {
@@ -44,6 +50,11 @@ func (f *facts) readLostCommits(ctx context.Context) error {
 		}
 	}
 
+	// An open task is a problem of its own.
+	f.lost.unreconciledChange = slices.ContainsFunc(ended, func(t pgstore.Task) bool {
+		return reportsServerChange(t) && t.LastSeenAt.After(examinedAt)
+	})
+
 	return err
 }
 
@@ -58,11 +69,16 @@ func (f *facts) readServerChange(ctx context.Context, server string) {
 		}
 	}
 
-	f.lost.possible, _ = f.Postgres.IdentityChanged(ctx, seen)
+	f.lost.uncheckedChange, _ = f.Postgres.IdentityChanged(ctx, seen)
 }
 
 func reportsLoss(t pgstore.Task) bool {
 	return t.Kind == reservation.TaskPostgresChanged && t.Detail == pgauthority.DetailLoss
+}
+
+// reportsServerChange leaves out a rewritten claims table, as after VACUUM FULL.
+func reportsServerChange(t pgstore.Task) bool {
+	return t.Kind == reservation.TaskPostgresChanged && t.Cause != pgauthority.CauseClaimsLost
 }
 
 // lossOfCommits notifies even if no sale is on, because payments and cancellations may be lost too.
@@ -87,6 +103,10 @@ func (f *facts) lossOfCommits() []Problem {
 
 func (f *facts) doubtLostCommits(add addDoubt) {
 	add(f.lost.unexamined, []string{OrdersWithoutStock}, func(c Problem) bool { return c.kind == kindLostCommits }, Problem{})
-	add(f.lost.possible, []string{OrdersWithoutStock}, stopsWork,
-		Problem{Title: texts.Say("problem.server_changed"), Step: texts.Say("problem.server_changed_step"), Path: "/jobs", kind: "server_changed"})
+	add(f.lost.uncheckedChange, []string{OrdersWithoutStock}, stopsWork,
+		Problem{Title: texts.Say("problem.server_changed"), Step: texts.Say("problem.server_changed_step"), Path: "/jobs", kind: kindServerChanged})
+
+	explains := func(c Problem) bool { return stopsWork(c) || c.kind == kindLostCommits || c.kind == kindServerChanged }
+	add(f.lost.unreconciledChange, []string{OrdersWithoutStock}, explains,
+		Problem{Title: texts.Say("problem.unreconciled_change"), Step: texts.Say("problem.unreconciled_change_step"), Path: "/reports", kind: "unreconciled_change"})
 }

@@ -108,3 +108,52 @@ func TestLostCommitsNotifyUntilAReconciliationHasLooked(t *testing.T) {
 	finish("unrelated", "incomplete")
 	want("after another incomplete run", time.Hour, "")
 }
+
+func TestAChangedServerWithoutEvidenceOfALossIsOnlyADoubt(t *testing.T) {
+	t.Parallel()
+
+	shop := saletest.NewShop(t, stacktest.Shared(t), "seckill_daemon")
+	store := shop.PostgresStore()
+
+	read := func() StatusSummary {
+		t.Helper()
+
+		f := healthy()
+		f.Postgres = store
+
+		var err error
+		if f.tasks, err = store.Tasks.List(t.Context(), pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil {
+			t.Fatal(err)
+		}
+		if err := f.readLostCommits(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		return f.summary()
+	}
+
+	for cause, wantUnknown := range map[string]bool{
+		pgauthority.CauseTimeline:   true,
+		pgauthority.CauseDesignated: true,
+		pgauthority.CauseClaimsLost: false, // VACUUM FULL, on the same server
+	} {
+		saletest.Exec(t, shop.DB, `DELETE FROM seckill.manual_task`)
+		if err := store.ReportTasks(t.Context(), []reservation.TaskReport{{Kind: reservation.TaskPostgresChanged, Cause: cause, Count: 1}}); err != nil {
+			t.Fatal(err)
+		}
+
+		if h := read(); !strings.Contains(h.Money.Detail.EN, "halted") {
+			t.Errorf("%s: the halt is not named: %s", cause, h.Summary())
+		}
+
+		saletest.Exec(t, shop.DB, `UPDATE seckill.manual_task SET state = 'resolved', decided_at = clock_timestamp()`)
+
+		h := read()
+		unknown := h.Money.Level != Good
+		advises := slices.ContainsFunc(h.Todo, func(p Problem) bool { return strings.HasPrefix(p.Step.EN, "To rule out lost orders") })
+		notifiesAtOnce := slices.ContainsFunc(h.Troubles(), func(t Trouble) bool { return !t.Doubt })
+		if unknown != wantUnknown || advises != wantUnknown || notifiesAtOnce {
+			t.Errorf("%s: %s; troubles: %+v", cause, h.Summary(), h.Troubles())
+		}
+	}
+}

@@ -506,17 +506,23 @@ problem.lost_commits_incomplete:
   en: Only a complete reconciliation rules out lost orders.
   zh: 只有完整的对账才能排除订单丢失。
 problem.lost_commits_search:
-  en: To find lost orders, wait for the next reconciliation, or run `reconciler reconcile --deep`.
-  zh: 要查找丢失的订单，请等待下一次对账，或执行 `reconciler reconcile --deep`。
+  en: To find lost orders, run `reconciler reconcile --deep`. The next quick reconciliation also looks for them, but not in closed or long-ended sales.
+  zh: 要查找丢失的订单，请执行 `reconciler reconcile --deep`。下一次快速对账也会查找，但不包括已关闭或早已结束的秒杀。
 problem.lost_commits_step:
   en: Check your recent payments and cancellations.
   zh: 请核对最近的支付和取消记录。
 problem.server_changed:
-  en: PostgreSQL has failed over or been restored, and has not been checked for lost commits yet
-  zh: PostgreSQL 发生了主从切换或被恢复，尚未检查是否丢失提交
+  en: PostgreSQL has failed over, been restored or been replaced, and has not been checked for lost commits yet
+  zh: PostgreSQL 发生了主从切换、被恢复或被替换，尚未检查是否丢失提交
 problem.server_changed_step:
   en: 'Check again in a minute. If this lasts, find the error: `reconciler job list`.'
   zh: 请一分钟后再看。若仍未消除，请查看错误：`reconciler job list`。
+problem.unreconciled_change:
+  en: PostgreSQL has failed over, been restored or been replaced since the last complete reconciliation
+  zh: 上一次完整对账之后，PostgreSQL 发生了主从切换、被恢复或被替换
+problem.unreconciled_change_step:
+  en: To rule out lost orders, run `reconciler reconcile --deep`. The next quick reconciliation also looks for them, but not in closed or long-ended sales.
+  zh: 要排除订单丢失，请执行 `reconciler reconcile --deep`。下一次快速对账也会查找，但不包括已关闭或早已结束的秒杀。
 problem.not_comparing:
   en: The last three quick reconciliations did not run
   zh: 最近三次快速对账都没有执行
