@@ -22,7 +22,10 @@ import (
 	"github.com/seckill/reconciler/transfer"
 )
 
-const eveningActivity = "10001"
+const (
+	eveningActivity = "10001"
+	eveningGroup    = "order-service"
+)
 
 // evening is a campaign that opened an hour ago. The daemon and the operator really do each thing, and its records are
 // then moved to its time in the story.
@@ -44,7 +47,16 @@ var eveningReasons = map[string]map[string]string{
 func newEvening(browser context.Context, t *testing.T, axe, language string) *evening {
 	t.Helper()
 	own := stacktest.Own(t, devstack.Options{Redis: true}) // so that the activity can have the same id as in the guides
-	s := &staged{shop: newShop(t, asOperator(t), func(c *config.Config) { c.Redis.Addrs = []string{own.Redis().Addr()} }), browser: browser, axe: axe}
+	if err := stacktest.Shared(t).CreateGroup(t.Context(), eveningGroup); err != nil {
+		t.Fatal(err)
+	}
+
+	readableNames := func(c *config.Config) {
+		c.Redis.Addrs = []string{own.Redis().Addr()}
+		c.RocketMQ.ConsumerGroup = eveningGroup
+	}
+	s := &staged{shop: newShop(t, asOperator(t), readableNames), browser: browser, axe: axe}
+
 	s.forget(t)
 	s.exec(`DELETE FROM seckill.audit_log`)
 	s.redis.Del(t.Context(), s.redis.Keys(t.Context(), "*").Val()...)
@@ -63,6 +75,7 @@ func (e *evening) play(withTask func(path string)) {
 		e.sell(sku, 60, 12*time.Second, 29*time.Minute)
 	}
 	e.loseMessages(5*time.Minute, 24)
+	e.startConsumer(nil) // only now, because the story dates those orders itself
 	e.at(11*time.Minute, func() {
 		p := e.purchase(4)
 		e.redis.Del(ctx, p.Scope.ReservationKey(p.Reserve(e.t, e.scripts, time.Millisecond)))
@@ -97,6 +110,7 @@ func (e *evening) play(withTask func(path string)) {
 	}
 	e.exec(`SELECT shop.pay_order(order_id) FROM shop.orders WHERE status = 'CREATED' AND created_at < $1`, e.opening.Add(45*time.Minute))
 	e.sample()
+	e.awaitIdleConsumer()
 	e.work(e.t)
 	for _, job := range []string{daemon.JobReconcileDeep, daemon.JobImpact, daemon.JobEarlyRecovery} {
 		if _, err := e.daemon.Step(ctx, job); err != nil {
@@ -108,6 +122,22 @@ func (e *evening) play(withTask func(path string)) {
 		e.t.Fatal(err)
 	}
 	e.t.Cleanup(func() { lease.Release(context.WithoutCancel(ctx)) })
+}
+
+// awaitIdleConsumer runs the daemon until it sees the consumer online, with no backlog.
+func (e *evening) awaitIdleConsumer() {
+	stacktest.Eventually(e.t, func() error {
+		if _, err := e.daemon.Step(e.t.Context(), daemon.JobEarlyRecovery); err != nil {
+			return err
+		}
+
+		groups := e.daemon.StatusSummary(e.t.Context()).Consumers
+		if len(groups) != 1 || groups[0].Online != 1 || groups[0].Lag != 0 {
+			return fmt.Errorf("the consumer groups are %+v", groups)
+		}
+
+		return nil
+	})
 }
 
 func (e *evening) create() {

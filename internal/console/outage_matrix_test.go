@@ -106,20 +106,20 @@ func (c *campaign) purchase(prefix string, buyers int, age time.Duration) {
 	})
 }
 
-func (c *campaign) startConsumer(faultOf func(id string) demoshop.Fault) (stop func()) {
-	mq := c.daemon.Config().RocketMQ
+func (s *staged) startConsumer(faultOf func(id string) demoshop.Fault) (stop func()) {
+	mq := s.daemon.Config().RocketMQ
 	subscriber, err := demoshop.Subscribe(
 		demoshop.Subscription{NameServers: mq.NameServers, Topic: mq.Topic, Group: mq.ConsumerGroup, Logger: slog.New(slog.DiscardHandler)},
-		&demoshop.Consumer{Kind: demoshop.Claiming, DB: c.db, Redis: c.redis, FaultOf: faultOf, Timeout: stacktest.Patience})
+		&demoshop.Consumer{Kind: demoshop.Claiming, DB: s.db, Redis: s.redis, FaultOf: faultOf, Timeout: stacktest.Patience})
 	if err != nil {
-		c.t.Fatal(err)
+		s.t.Fatal(err)
 	}
 	stop = func() {
-		if err := subscriber.Stop(context.WithoutCancel(c.t.Context())); err != nil {
-			c.t.Error(err)
+		if err := subscriber.Stop(context.WithoutCancel(s.t.Context())); err != nil {
+			s.t.Error(err)
 		}
 	}
-	c.t.Cleanup(stop)
+	s.t.Cleanup(stop)
 	return stop
 }
 
