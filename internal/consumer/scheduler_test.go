@@ -41,16 +41,17 @@ type modelShop struct {
 	calls     atomic.Int64
 	isDown    atomic.Bool
 
+	retries     atomic.Int64
+	deadLetters atomic.Int64
+
 	// function runs before the stock row is locked, and may fail the call.
 	function func(id string) error
 	callTime time.Duration
 
-	mu          sync.Mutex
-	rows        map[int]chan struct{}
-	buyers      int
-	ordered     map[string]bool
-	retries     int
-	deadLetters int
+	mu      sync.Mutex
+	rows    map[int]chan struct{}
+	buyers  int
+	ordered map[string]bool
 }
 
 func playModel(t *testing.T, name string, connections int, play func(s *modelShop)) {
@@ -172,29 +173,18 @@ func (s *modelShop) deliverUntilAcknowledged(id, body string) {
 			return
 		}
 
-		isDead := retries == len(retryDelays)
-		s.countFailedDelivery(isDead)
-
-		if isDead {
+		if retries == len(retryDelays) {
+			s.deadLetters.Add(1)
 			return
 		}
+
+		s.retries.Add(1)
 
 		select {
 		case <-time.After(retryDelays[retries]):
 		case <-ended:
 			return
 		}
-	}
-}
-
-func (s *modelShop) countFailedDelivery(isDead bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if isDead {
-		s.deadLetters++
-	} else {
-		s.retries++
 	}
 }
 
@@ -338,8 +328,8 @@ func TestABlockedSKUUsesNoRetryDuringAnOutage(t *testing.T) {
 		s.wantOrdersWithin(15*time.Second, waiting)
 		synctest.Wait()
 
-		if s.retries != 20 {
-			s.t.Errorf("%d retries, want the 20 from before the outage", s.retries)
+		if retries := s.retries.Load(); retries != 20 {
+			s.t.Errorf("%d retries, want the 20 from before the outage", retries)
 		}
 	})
 }
@@ -442,13 +432,13 @@ func TestAMessageThatAlwaysFailsIsADeadLetterOnTime(t *testing.T) {
 
 		for _, tt := range []struct {
 			wait time.Duration
-			dead int
+			dead int64
 		}{{allRetries, 0}, {time.Second, 1}} {
 			time.Sleep(tt.wait)
 			synctest.Wait()
 
-			if s.deadLetters != tt.dead {
-				s.t.Errorf("%d dead letters, want %d", s.deadLetters, tt.dead)
+			if dead := s.deadLetters.Load(); dead != tt.dead {
+				s.t.Errorf("%d dead letters, want %d", dead, tt.dead)
 			}
 		}
 
