@@ -29,7 +29,7 @@ func (s *sale) redisCatalog() (*client.RedisCatalog, *atomic.Int64) {
 	return catalog, reads
 }
 
-// onMetaReads is told the size of each pipeline of HMGET before it is sent.
+// onMetaReads is told how many HMGET a pipeline has, before it is sent. Reads of current_version may share that pipeline.
 type onMetaReads func(reads int)
 
 func (onMetaReads) DialHook(next redis.DialHook) redis.DialHook          { return next }
@@ -37,9 +37,14 @@ func (onMetaReads) ProcessHook(next redis.ProcessHook) redis.ProcessHook { retur
 
 func (told onMetaReads) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return func(ctx context.Context, cmds []redis.Cmder) error {
-		if cmds[0].Name() == "hmget" {
-			told(len(cmds))
+		reads := 0
+		for _, cmd := range cmds {
+			if cmd.Name() == "hmget" {
+				reads++
+			}
 		}
+		told(reads)
+
 		return next(ctx, cmds)
 	}
 }
