@@ -51,6 +51,10 @@ type Options struct {
 	// one more connection. A lookup waits at most 200 ms for them, and not at all while they fail or are too slow.
 	// It then answers [StateQueued].
 	CheckQueued bool
+	// CheckOrderNumber makes [Gateway.Lookup] take an order's number from Orders, because the one in Redis can be empty,
+	// temporary or, after a PostgreSQL failover, another buyer's. Concurrent lookups share the queries of CheckQueued, so
+	// a loop gets about 18 answers per second. Without an answer within 400 ms, Redis's number stands.
+	CheckOrderNumber bool
 }
 
 const defaultQueueWait = time.Second

@@ -63,7 +63,7 @@ type Found struct {
 	State         State
 	Scope         reservation.Scope
 	ReservationID string // "" for a request that was refused
-	OrderID       string // when there is an order; empty while it has no number, or if PostgreSQL has lost it
+	OrderID       string // when there is an order; may be empty or outdated, see [Options].CheckOrderNumber
 	// Reservation is Redis's; empty when only PostgreSQL knows it.
 	Reservation reservation.Reservation
 	// RequestID is empty if neither the query nor the store names it.
@@ -78,8 +78,7 @@ type Found struct {
 // It searches every version that the source knows, and an order outranks a refusal or release in another one.
 // It asks Redis, and then PostgreSQL if [Options].Orders is set. Each store gets [Options].Timeout, and Redis at most
 // half of the time left in ctx. For a queued reservation it asks PostgreSQL only with [Options].CheckQueued.
-// Other lookups share that option's queries, even if it is off: to take an order's number from the order, and by user to
-// ask about replaced or missing versions. Without a timely answer, Redis's number stands.
+// A lookup by user shares that option's queries, even if it is off, to ask about replaced or missing versions.
 //
 // While the truth is unknown the error is a [*BusyError], never [ErrNotFound]: if a store does not answer, if the Redis
 // node is a replica, if keys are missing while the request could still become an order, if the version on sale is

@@ -8,11 +8,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// checkOrder takes the number of an order that Redis shows from the order itself, and applies [Query].CheckOrder.
+// checkOrder applies [Query].CheckOrder and [Options].CheckOrderNumber to an order that Redis shows.
 // Whatever goes wrong, the search's outcome stands.
 func (g *Gateway) checkOrder(ctx context.Context, s *search) Found {
 	found := s.best().found
-	if g.o.Orders == nil || found.State != StateOrderCreated || found.Source == FromPostgres {
+	wanted := s.query.CheckOrder || g.o.CheckOrderNumber
+	if !wanted || g.o.Orders == nil || found.State != StateOrderCreated || found.Source == FromPostgres {
 		return found
 	}
 
@@ -27,7 +28,9 @@ func (g *Gateway) checkOrder(ctx context.Context, s *search) Found {
 		return recorded.found
 	}
 
-	found.OrderID = read.orderNumber(found.ReservationID, found.OrderID)
+	if g.o.CheckOrderNumber {
+		found.OrderID = read.orderNumber(found.ReservationID, found.OrderID)
+	}
 
 	return found
 }

@@ -50,13 +50,34 @@ func TestALookupTakesTheNumberFromTheOrder(t *testing.T) {
 		"standby": {inRecovery{s.owner}, map[string]string{"temporary": "o-temporary", "lost": "o-same"}},
 		"down":    {saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t)), map[string]string{"temporary": "tmp-1", "lost": "o-same"}},
 	} {
-		g := s.gateway(s.rdb, client.Options{Orders: c.orders})
+		g := s.gateway(s.rdb, client.Options{Orders: c.orders, CheckOrderNumber: true})
 
 		for buyer, want := range c.want {
 			for _, q := range []client.Query{s.byRequest(buyer), s.byID(buyer, made[buyer]), s.byUser(buyer)} {
 				// A busy machine makes the gateway answer without PostgreSQL.
 				stacktest.Await(t, name+": "+buyer+" hears of order "+want, func() bool { return s.wantReply(g, q, repliedOrder).OrderID == want })
 			}
+		}
+	}
+}
+
+// The shared query is paced, so a program that looks its winners up in a loop would crawl.
+func TestAnOrderInRedisCostsNoQueryUnlessTheProgramOptsIn(t *testing.T) {
+	t.Parallel()
+
+	s := shopOfTwoRounds(t)
+	orders := &heldQueries{Querier: s.owner}
+	g := s.selling(1, client.Options{Orders: orders, CheckQueued: true})
+	ordered := s.hold(1, "ann", "order")
+
+	byRequest := s.byUser("ann")
+	byRequest.RequestID = ordered.Reservation.RequestID
+
+	for _, q := range []client.Query{byRequest, s.byID("ann", ordered), s.byUser("ann")} {
+		s.wantReply(g, q, repliedOrder)
+
+		if n := orders.started.Load(); n != 0 {
+			t.Fatalf("%+v: %d queries", q, n)
 		}
 	}
 }

@@ -156,36 +156,36 @@ func (g *Gateway) checkHoldings(ctx context.Context, s *search, holdings []*hold
 	}
 
 	for _, h := range checked {
-		h.correct(s.query, read)
+		if g.checksNumberOf(h) {
+			h.found.OrderID = read.orderNumber(h.id, h.found.OrderID)
+		}
+
+		h.correct(s.query, read.records)
 	}
 
 	return append(holdings, g.lostOrders(ctx, s, read)...)
 }
 
 // holdingsToCheck leaves out a buyer's only reservation if it is in the current version, and decided without an order
-// whose number Redis may have wrong.
+// whose number is to be checked.
 func (g *Gateway) holdingsToCheck(s *search, holdings []*holding) []*holding {
 	return slices.DeleteFunc(slices.Clone(holdings), func(h *holding) bool {
 		if h.rank() == rankQueued {
 			return !g.o.CheckQueued
 		}
 
-		return len(holdings) == 1 && !h.replaced && !s.lacksVersion() && !h.orderedInRedis()
+		return len(holdings) == 1 && !h.replaced && !s.lacksVersion() && !g.checksNumberOf(h)
 	})
 }
 
-func (h *holding) orderedInRedis() bool {
-	return h.rank() == rankOrdered && h.found.Source == FromRedis
+func (g *Gateway) checksNumberOf(h *holding) bool {
+	return g.o.CheckOrderNumber && h.rank() == rankOrdered && h.found.Source == FromRedis
 }
 
 // correct applies PostgreSQL's record, unless that leaves the outcome unknown, as for a deleted or archived order.
-func (h *holding) correct(q Query, read *pollRead) {
-	if h.orderedInRedis() {
-		h.found.OrderID = read.orderNumber(h.id, h.found.OrderID)
-	}
-
+func (h *holding) correct(q Query, records map[string]reservation.Record) {
 	s := searchAt(h.place, q, h.id)
-	s.apply(read.records)
+	s.apply(records)
 
 	recorded := s.best()
 	if recorded.err != nil {

@@ -171,7 +171,7 @@ func TestPageViewsCostPostgresLittle(t *testing.T) {
 
 	s := rolledShopOn(t, "standalone")
 	orders := &heldQueries{Querier: s.owner}
-	g := s.selling(1, client.Options{Orders: orders, CheckQueued: true})
+	g := s.selling(1, client.Options{Orders: orders, CheckQueued: true, CheckOrderNumber: true})
 
 	s.hold(1, "ann", "order")
 	s.wantReply(g, s.byUser("bob"), repliedNotFound)

@@ -101,6 +101,7 @@ func (b *backend) openPostgres(ctx context.Context) (err error) {
 
 	b.options.Orders = b.postgres.Pool()
 	b.options.CheckQueued = true
+	b.options.CheckOrderNumber = true
 	// Two connections are left for the sales that Redis lacks, and one for the queued reservations.
 	b.options.MaxLookups = max(c.MaxConns-3, 1)
 

@@ -1301,6 +1301,7 @@ func _() {
 	var _ int = new(client.Options).MaxLookups
 	var _ *client.MessageOptions = new(client.Options).Messages
 	var _ bool = new(client.Options).CheckQueued
+	var _ bool = new(client.Options).CheckOrderNumber
 	var _ func(body []byte) (client.Message, error) = client.ParseMessage
 	var _ func(broker string, queueID int, queueOffset int64, offsetMessageID string) string = client.Position
 	var _ interface {
