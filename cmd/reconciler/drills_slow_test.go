@@ -106,16 +106,12 @@ var drills = []drill{
 	}},
 	{name: "PostgreSQL is restored to before the first order", breaks: devstack.Options{Postgres: true}, stage: func(s *drillShop) {
 		s.watch()
-		s.postgresLoses(func() {
-			s.sellTo(120)
-			s.closeDoor()
-		})
+		s.postgresLoses(s.sellWithoutResends)
 	}, recover: (*drillShop).recreateEveryOrder},
 	{name: "PostgreSQL is restored to before the sale", breaks: devstack.Options{Postgres: true, Redis: true}, stage: func(s *drillShop) {
 		s.postgresLoses(func() {
 			s.watch()
-			s.sellTo(120)
-			s.closeDoor()
+			s.sellWithoutResends()
 		})
 	}, recover: func(s *drillShop) {
 		importAll := s.advised("unregistered_scope", "scope import", fromStatus, fromReconcile, fromTask)
@@ -159,6 +155,14 @@ func (s *drillShop) loseImportedSales() {
 	s.sellTo(120)
 	s.enqueue(s.route.topic, s.admit(20, time.Hour, reservation.StatusEnqueued))
 	s.must(s.stack.Redis().Restart(s.t.Context()))
+}
+
+// sellWithoutResends makes orders that count for the sanity check, which ignores those of the daemon's messages. On a busy
+// machine, early recovery would overtake the gateway. The restore undoes the pause.
+func (s *drillShop) sellWithoutResends() {
+	s.run(exitDone, "job pause first-look --reason drill")
+	s.sellTo(120)
+	s.closeDoor()
 }
 
 // recreateEveryOrder passes the sanity check that fails when a database has no order of a sale. Walk-ins stay
