@@ -26,6 +26,11 @@ func (c *campaign) loseBuckets(s step) {
 		c.crowd(s, int(queued))
 	}
 	c.deleteBuckets(s)
+
+	activityID := s.option("activity")
+	lostAt := time.Now()
+	justRolled := time.Since(c.rolledAt[activityID]) <= storedWithin && c.lacksReportFrom(activityID, lostAt)
+
 	c.pass(c.span(cmp.Or(s.option("after"), "1s")))
 	if s.number("interrupted")+s.number("killed") > 0 {
 		c.notef("first attempt: %s", c.attempt(s, c.rebuilding(s)))
@@ -40,6 +45,19 @@ func (c *campaign) loseBuckets(s step) {
 	c.pass(time.Minute) // a reconciliation that has seen the loss may still be running
 	c.awaitRecovery(reservation.TaskConfigMissing)
 	c.notificationsJudged = len(c.phone.heard())
+
+	// A report is stored some seconds after its count, so one that was missing at the loss may have arrived whole.
+	if justRolled && c.lacksReportFrom(activityID, lostAt) {
+		c.lostUnstored[activityID] = true
+	}
+}
+
+// lacksReportFrom reports whether a rolled version has no stored sale report that was counted by that time.
+func (c *campaign) lacksReportFrom(activityID string, countedBy time.Time) bool {
+	versions := c.exec(`SELECT FROM seckill.scope_allocation LEFT JOIN seckill.version_account USING (activity_id, sku_id, activity_version)
+		WHERE activity_id = $1 AND moved_at IS NOT NULL AND (account IS NULL OR (account->>'at')::timestamptz > $2)`, activityID, countedBy)
+
+	return versions > 0
 }
 
 // storedWithin is how soon after its close the sale report of a version is stored, from docs/learn/architecture.md.
@@ -49,11 +67,6 @@ const storedWithin = 30 * time.Second
 func (c *campaign) deleteBuckets(s step) {
 	pattern := fmt.Sprintf("seckill:{a:%s:*:b:%s}:*", s.option("activity"), cmp.Or(s.option("bucket"), "*"))
 	c.must(c.redis.Del(c.ctx, c.redis.Keys(c.ctx, pattern).Val()...).Err())
-	unstored := c.exec(`SELECT FROM seckill.scope_allocation LEFT JOIN seckill.version_account USING (activity_id, sku_id, activity_version)
-		WHERE activity_id = $1 AND moved_at IS NOT NULL AND account IS NULL`, s.option("activity"))
-	if unstored > 0 && time.Since(c.rolledAt[s.option("activity")]) <= storedWithin {
-		c.lostUnstored[s.option("activity")] = true
-	}
 	for _, a := range c.chosen(s) {
 		current := c.current(a)
 		for _, r := range c.purchases {
