@@ -1,9 +1,8 @@
-// Package released holds the tests that keep programs working across releases.
+// Package released checks that what the manual shows keeps working across releases, and that stored data still opens.
 //
-// The files in testdata list what was released: commands and flags, settings, routes, JSON fields,
-// metrics, alerts, SQL functions, constants, the checksums of migrations, and the names that are stored or sent.
-// A list may grow, but never shrink. Package api must compile. It uses every exported Go name, including promoted
-// fields and methods and the members of the internal types that they expose, and each comparable type as the key of a map.
+// The files in testdata list what was released: commands and flags, exit statuses, settings, the API's routes, JSON fields,
+// metrics, alerts, the SQL functions that the manual names, the checksums of migrations, and the names that are stored or sent.
+// Remove a line only together with an upgrade step, or if no stored data and no page of the manual has it.
 // java.txt has each version of the Java library with its checksum, so that a changed library needs a new version.
 // At a release, add what is new:
 //

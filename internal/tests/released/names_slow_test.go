@@ -27,7 +27,7 @@ func TestSlowNothingIsLost(t *testing.T) {
 		for _, released := range readList(t, name) {
 			kept := func(item string) bool { return item == released || name == "json" && hasFields(item, released) }
 			if !slices.ContainsFunc(present, kept) {
-				t.Errorf("%s: %q was released and is gone. Programs rely on it: bring it back, or leave an alias", name, released)
+				t.Errorf("%s: %q was released and is gone. Bring it back, or remove it from testdata/%[1]s.txt and write the upgrade step", name, released)
 			}
 		}
 	}
@@ -37,7 +37,7 @@ func (s surface) lists(t *testing.T) map[string][]string {
 	t.Helper()
 	return map[string][]string{
 		"commands": s.commands(t), "settings": s.settings(t), "metrics": s.metrics(t),
-		"routes": append(s.routes(), s.gatewayRoutes(t)...), "json": s.jsonObjects(), "constants": s.constants(),
+		"routes": append(s.routes(), s.gatewayRoutes(t)...), "json": s.jsonObjects(), "exits": s.exitStatuses(),
 		"alerts": s.alerts(t), "functions": s.sqlFunctions(t),
 	}
 }
@@ -55,6 +55,7 @@ func recordRelease(t *testing.T, root string) {
 	}
 	release := readSurface(t, root, program)
 	lists := release.lists(t)
+	lists["functions"] = release.documented(t, lists["functions"])
 	lists["migrations"] = migrationChecksums(t, root)
 	version, checksum := javaLibrary(t, root)
 	lists["java"] = []string{version + " " + checksum}
@@ -63,5 +64,4 @@ func recordRelease(t *testing.T, root string) {
 		slices.Sort(items)
 		write(t, "testdata/"+name+".txt", strings.TrimSpace(strings.Join(slices.Compact(items), "\n"))+"\n")
 	}
-	write(t, "api/uses_test.go", release.apiProgram(t))
 }

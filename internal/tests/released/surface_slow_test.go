@@ -21,8 +21,6 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-const module = "github.com/seckill/reconciler/"
-
 // surface is what one checkout shows to other programs.
 type surface struct {
 	root     string
@@ -59,7 +57,8 @@ var (
 	flagLine       = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[a-z-]+)`)
 	metricRow      = regexp.MustCompile("(?m)^\\| `(seckill_\\w+)")
 	alertRule      = regexp.MustCompile(`(?m)^\s*- alert: (\w+)`)
-	route          = regexp.MustCompile(`^(GET|POST) /`)
+	route          = regexp.MustCompile(`^(GET|POST) /(api/v1/.+|healthz|readyz|servingz|metrics)$`) // the console's pages are for people
+	sqlName        = regexp.MustCompile(`\b(seckill|shop)\.\w+`)
 )
 
 // commands walks the help from the given command downwards.
@@ -161,6 +160,26 @@ func (s surface) sqlFunctions(t *testing.T) []string {
 	return functions
 }
 
+// documented keeps the SQL functions that the manual names.
+func (s surface) documented(t *testing.T, functions []string) []string {
+	t.Helper()
+
+	pages, err := filepath.Glob(filepath.Join(s.root, "docs/*/*.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var shown []string
+	for _, page := range pages {
+		shown = append(shown, sqlName.FindAllString(read(t, page), -1)...)
+	}
+
+	return slices.DeleteFunc(functions, func(function string) bool {
+		name, _, _ := strings.Cut(function, "(")
+		return !slices.Contains(shown, name)
+	})
+}
+
 // texts lists the value of every constant string in the code.
 func (s surface) texts() (found []string) {
 	for _, p := range s.packages {
@@ -194,21 +213,17 @@ func (s surface) gatewayRoutes(t *testing.T) (found []string) {
 	return found
 }
 
-// constants lists the exit statuses and the exported constants, with their values.
-func (s surface) constants() (found []string) {
+// exitStatuses lists the program's exit statuses, with their values.
+func (s surface) exitStatuses() (found []string) {
 	for _, p := range s.packages {
 		for _, name := range p.Types.Scope().Names() {
 			c, ok := p.Types.Scope().Lookup(name).(*types.Const)
-			if ok && (importable(p) && c.Exported() || p.Name == "main" && strings.HasPrefix(name, "exit")) {
-				found = append(found, p.Name+"."+name+" = "+c.Val().ExactString())
+			if ok && p.Name == "main" && strings.HasPrefix(name, "exit") {
+				found = append(found, name+" = "+c.Val().ExactString())
 			}
 		}
 	}
 	return found
-}
-
-func importable(p *packages.Package) bool {
-	return p.Name != "main" && !strings.Contains(p.PkgPath, "/internal/")
 }
 
 // jsonObjects lists the fields of each struct that is encoded. The struct's name is left out, so it may move.
