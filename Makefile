@@ -150,7 +150,7 @@ SEED      ?= $(NOW)
 .PHONY: histories
 histories: $(DEVSTACK) ## run at least 200 random fault-injection tests with all faults, plus simulations (HISTORIES=30m DAYS=60 SEED=1)
 	@failed=0; \
-	TEST_SEED=$(SEED) RAPID_SEED=$(SEED) $(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./transfer -histories 800 || failed=1; \
+	TEST_SEED=$(SEED) RAPID_SEED=$(SEED) $(WITH_TEST_STACK) $(GO) test -timeout 0 -count 1 -tags slow -run '^TestSlowRandomHistories$$' ./internal/transfer -histories 800 || failed=1; \
 	$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandomHistories$$' -histories 200 -duration $(HISTORIES) -seed $(SEED) -shrink 3m || failed=1; \
 	$(WITH_TEST_STACK) $(GO) test -C internal/tests/histories -timeout 0 -tags slow -run '^TestSlowRandom(Simulations|Campaigns)$$' -days $(DAYS) -campaigns $(DAYS) -seed $(SEED) -shrink 10m || failed=1; \
 	exit $$failed

@@ -3,7 +3,7 @@ package fencer
 import (
 	"time"
 
-	"github.com/seckill/reconciler/internal/earlyrecovery"
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/reservation"
 )
 

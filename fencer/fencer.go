@@ -12,7 +12,7 @@ import (
 	"fmt"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/internal/earlyrecovery"
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/rules/taskkind"
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 )
 
 // mismatchedAllocation checks that the buckets' initial stocks and the units in transit add up to the

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // The checks of cross-bucket transfers.

@@ -3,7 +3,7 @@ package reconcile
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 

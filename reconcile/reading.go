@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // skuReading is what one round read of a SKU: the counts of its scopes, its unregistered versions in Redis and its transfers.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // Reconciler compares the scopes of a registry. It is safe for concurrent use.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/rules/taskkind"
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // RepairOptions say what a run may put right.

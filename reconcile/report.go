@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 

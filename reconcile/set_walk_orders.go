@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/rules/purchase"
-	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 

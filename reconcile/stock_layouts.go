@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 

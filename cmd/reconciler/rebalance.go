@@ -11,8 +11,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
-	"github.com/seckill/reconciler/transfer"
 )
 
 type rebalanceFlags struct {

@@ -15,8 +15,8 @@ import (
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
-	"github.com/seckill/reconciler/transfer"
 )
 
 func newTransfer(a *app) *cobra.Command {

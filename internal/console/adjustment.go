@@ -10,7 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 var errUnits = errors.New("the units must be a whole number above 0")

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/seckill/reconciler/internal/earlyrecovery"
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stock/approval"

@@ -16,8 +16,8 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // Services are the services over one pair of stores. They are safe for concurrent use.

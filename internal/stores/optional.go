@@ -3,15 +3,15 @@ package stores
 import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/fencer"
-	"github.com/seckill/reconciler/internal/earlyrecovery"
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/pgauthority"
-	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 )
 
 // A released interface gets no new method, so workers find newer ones by a type assertion, and do without them if it

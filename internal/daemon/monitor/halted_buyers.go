@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/earlyrecovery"
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"

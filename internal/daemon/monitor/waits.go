@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/seckill/reconciler/internal/earlyrecovery"
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/pgstore"

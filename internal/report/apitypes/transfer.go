@@ -3,7 +3,7 @@ package apitypes
 import (
 	"time"
 
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 // Transfer is a row of the journal in JSON.

@@ -3,8 +3,8 @@ package figures
 import (
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // rowHistory is what the earlier versions that share a version's stock row account for in it. It is zero for a row of its own.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // Stock is what PostgreSQL has recorded of one SKU's units.

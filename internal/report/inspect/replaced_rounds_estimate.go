@@ -6,8 +6,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/rules/ledger"
-	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 

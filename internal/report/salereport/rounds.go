@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/report/figures"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // kindReplaced is the kind of the [Adjustment] that lists a replaced round's unsold units.

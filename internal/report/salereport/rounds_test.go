@@ -5,7 +5,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 func sumOfRounds(rounds ...*round) (sum Units) {

@@ -16,10 +16,10 @@ import (
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // shop is the reference shop with one bucket on sale. A reservation and its request bear their user's name, unless

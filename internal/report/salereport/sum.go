@@ -7,9 +7,9 @@ import (
 
 	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // tally is figures that can still be added to others: percentiles cannot, so it has every wait.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/rules/purchase"
-	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // Units also enter a bucket by a transfer or a stock addition, and takers come first there too.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // A release or a return frees one unit. If a taker waits for a unit, no buyer may get it first, so the script that frees it also

@@ -6,8 +6,8 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // Keeper is a [worker.Effects] and a [transfer.Stocks] that hands freed units over. It is safe for concurrent use.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 // LostAdjustments returns the stock adjustments that Redis has applied and a PostgreSQL restore has removed from the

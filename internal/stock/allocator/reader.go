@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/rules/purchase"
-	"github.com/seckill/reconciler/internal/stockcount"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // Reader counts what a version offers. It changes nothing, so it needs neither settings nor an actor.

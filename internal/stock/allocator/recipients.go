@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/rules/purchase"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // A unit that was freed only for an order must not become available. If it crosses buckets, the transfer records that order

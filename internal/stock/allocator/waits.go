@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // LongWaits returns the orders that have lacked a unit for [pgstore.UnitPatience]. A covered one is no oversale: an

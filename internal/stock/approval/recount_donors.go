@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // availableElsewhere sums the available units of the version's other buckets, whether or not they can be moved now.

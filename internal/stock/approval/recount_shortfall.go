@@ -5,9 +5,9 @@ import (
 	"context"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // This file handles a recount that finds a shortfall: the bucket's orders and undecided reservations hold more units than

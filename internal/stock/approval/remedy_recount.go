@@ -7,9 +7,9 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // The numbers of a bucket are wrong. The approval replaces them by those that the evidence calls for: recount.go counts

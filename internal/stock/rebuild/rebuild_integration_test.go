@@ -13,10 +13,10 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stock/rebuild"
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 func TestALossDuringTheRebuildReopensNothing(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // This file gives the rebuilt buckets the stock that they had after their transfers. New keys start with the units that

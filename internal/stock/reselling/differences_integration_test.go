@@ -8,8 +8,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/allocator"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
-	"github.com/seckill/reconciler/transfer"
 )
 
 func TestAWithheldUnitIsTakenWhenItComesFree(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
-	"github.com/seckill/reconciler/transfer"
 )
 
 func TestUnitsThatBuyersHoldAreTakenOutWhenTheShopRefusesThem(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
-	"github.com/seckill/reconciler/transfer"
 )
 
 func (s *sale) follow(dryRun bool) sales.Adjusted {

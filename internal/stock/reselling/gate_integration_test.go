@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 func TestNoUnitIsAddedToAStockThatSomebodyHasRaised(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 func TestALatePaymentTakesAnAvailableUnitInTheNextPass(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // roll rolls the newest version, and returns the first bucket of its successor.

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // crashing ends a pass just before or after the script that frees a unit.

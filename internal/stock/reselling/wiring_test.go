@@ -16,9 +16,9 @@ import (
 	"github.com/seckill/reconciler/internal/stock/reconcilerun"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/telemetry"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // The waiting order is in another bucket, so it gets the unit only if transfer.fill_deficit reaches the keeper.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 // CancelTransferRequest asks to cancel a transfer or a stock adjustment.

@@ -13,8 +13,8 @@ import (
 	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/transfer"
 )
 
 func (b bench) wantDoctor(state doctor.State, says string) {

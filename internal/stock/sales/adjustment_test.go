@@ -13,9 +13,9 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // newAdjustmentBench is a version on sale with 10 units in each bucket.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 // planRecovery handles an addition that repeats what a PostgreSQL restore has undone. Redis still has those units, so

@@ -8,7 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 func TestAnImportRestoresTheRollsThatPostgresLost(t *testing.T) {

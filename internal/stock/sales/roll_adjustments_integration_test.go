@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 func TestRollEndsOpenAdjustments(t *testing.T) {

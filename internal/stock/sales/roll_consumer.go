@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/earlyrecovery"
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/reservation"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 var _ transfer.SupplyJournal = (*Store)(nil)

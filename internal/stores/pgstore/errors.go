@@ -15,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/internal/schemaaccess"
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 // Errors that callers act on.

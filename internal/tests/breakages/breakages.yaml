@@ -17,10 +17,10 @@
   test: TestDecideEarly
 
 - name: release fast although every next buyer is refused
-  file: internal/earlyrecovery/brake.go
+  file: fencer/earlyrecovery/brake.go
   find: s.engaged = true
   replace: s.engaged = false
-  package: internal/earlyrecovery
+  package: fencer/earlyrecovery
   test: TestRepeatedRefusalsSlowASKUDownUntilItsNextOrder
 
 - name: send a lost message early again and again
@@ -38,10 +38,10 @@
   test: TestARepeatHidesNoSilence
 
 - name: count one buyer's second click towards the brake
-  file: internal/earlyrecovery/brake.go
+  file: fencer/earlyrecovery/brake.go
   find: s.refusedUsers[m.Reservation.UserID] = true
   replace: s.refusedUsers[m.Reservation.UserID] = false
-  package: internal/earlyrecovery
+  package: fencer/earlyrecovery
   test: TestABuyerWhoIsRefusedAgainDoesNotSlowASKUDown
 
 - name: forget that a click was queued
@@ -465,10 +465,10 @@
   test: TestWhatCannotBeReadIsIncomplete
 
 - name: leave units in both buckets after a failover
-  file: transfer/next_move.go
+  file: internal/transfer/next_move.go
   find: "case in > out:"
   replace: "case false:"
-  package: transfer
+  package: internal/transfer
   test: TestRandomHistories
 
 - name: add units to Redis that the shop does not have
@@ -891,14 +891,14 @@
   test: TestRedisFollowsTheShopsTotal
 
 - name: change the stock beside orders of unknown status
-  file: internal/stockcount/offer.go
+  file: reconcile/stockcount/offer.go
   find: "case o.Unknown > 0:"
   replace: "case false:"
   package: internal/stock/reselling
   test: TestAnOrderOfUnknownStatusChangesNoStock
 
 - name: count a closed bucket as offered
-  file: internal/stockcount/offer.go
+  file: reconcile/stockcount/offer.go
   find: "if s.Closed() {"
   replace: "if false {"
   package: internal/stock/reselling
@@ -1103,10 +1103,10 @@
   test: TestTheRulesForReplacedRounds
 
 - name: guess an order's round while an earlier one can still sell
-  file: internal/stockcount/untraced_orders.go
+  file: reconcile/stockcount/untraced_orders.go
   find: " || !earlier.allBucketsAre(reservation.ScopeClosed)"
   replace: ""
-  package: internal/stockcount
+  package: reconcile/stockcount
   test: TestWhenAnUntracedOrderIsChargedToTheNewestRound
 
 - name: let an ordered reservation cover a waiting order
@@ -1176,14 +1176,14 @@
   test: TestMaxReturnHaltsUntilAnOperatorResolves
 
 - name: count as if nothing were returned meanwhile
-  file: internal/stockcount/deviation.go
+  file: reconcile/stockcount/deviation.go
   find: "if returned > 0 {"
   replace: "if false {"
   package: reconcile
   test: TestRangeHoldsTheDeviation
 
 - name: keep a count across a failover
-  file: internal/stockcount/deviation.go
+  file: reconcile/stockcount/deviation.go
   find: "returned < 0 || lo > hi"
   replace: "lo > hi"
   package: reconcile
@@ -1264,7 +1264,7 @@
   test: TestUnexplainedDriftAsksForARecount
 
 - name: put orders without a version into the registered one, beside an unregistered one
-  file: internal/stockcount/stocks.go
+  file: reconcile/stockcount/stocks.go
   find: " && len(k.others) == 0"
   replace: ""
   package: cmd/reconciler

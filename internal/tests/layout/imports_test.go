@@ -17,7 +17,7 @@ const (
 	ours       = `\./.*`
 	drivers    = `github.com/(jackc/pgx|redis/go-redis|apache/rocketmq-client-go)/.*|database/sql`
 	testTools  = `\./internal/(devstack|demo)(/.*)?`
-	workers    = `\./(scanner|fencer|compensator|transfer|reconcile|internal/(worker|earlyrecovery|pgauthority|stockcount))`
+	workers    = `\./(scanner|fencer|fencer/earlyrecovery|compensator|reconcile|reconcile/stockcount|internal/(worker|pgauthority|transfer))`
 	adapters   = `\./internal/stores/(redisstore|pgstore|rocketmq)(/.*)?`
 	blocks     = `\./internal/(stock/(allocator|reselling|reconcilerun|readiness)|report/figures|daemon/consumerwatch)`
 	everything = `.*`
@@ -38,7 +38,7 @@ var rules = []rule{
 	{why: "a gateway does not link the daemon", from: `\./client`, to: ours, exceptTo: `\./(lua|reservation|internal/(advice|rules/purchase)|internal/stores/(pgstore/claims|redisstore/deployment|pipeline))`},
 	{why: "workers reach the services through their own interfaces", from: workers, to: ours + "|" + drivers, exceptTo: workers + `|\./(reservation|internal/(texts|rules/(taskkind|ledger|purchase)|required))`},
 	{why: "what workers and stores share lies below both", from: `\./internal/(worker|pgauthority)`, to: ours, exceptTo: `\./(reservation|internal/(worker|required))`},
-	{why: "what a reconciliation calls does not call it back", from: `\./(transfer|compensator|internal/(stockcount|stock/reselling))`, to: `\./(reconcile|internal/stock/reconcilerun)`},
+	{why: "what a reconciliation calls does not call it back", from: `\./(compensator|reconcile/stockcount|internal/(transfer|stock/reselling))`, to: `\./(reconcile|internal/stock/reconcilerun)`},
 	{why: "the mode lies below the stores that ask it", from: `\./internal/stores/mode`, to: ours, exceptTo: `\./internal/config`},
 	{why: "adapters know nothing of their users", from: adapters, to: `\./internal/(stores|stores/sanitycheck|(stock|report|setup|daemon)/.*)`},
 	{why: "adapters never call a worker", from: adapters, to: `\./(scanner|fencer|compensator)`},

@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // Counter counts scopes. It remembers nothing, and only [Counter.PlaceOrders] writes.

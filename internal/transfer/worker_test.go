@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/transfer"
 )
 
 func reading(state string, available, reserved int64, marker transfer.Marker) transfer.Reading {

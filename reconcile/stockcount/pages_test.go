@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/stockcount"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 )
 
 func TestPagesEndByNumberOrUnits(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // keepingBack makes every bucket keep this many units back.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/transfer"
+	"github.com/seckill/reconciler/internal/transfer"
 )
 
 // adjustment begins a stock adjustment, or returns nil if it is refused.

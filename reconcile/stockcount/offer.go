@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/transfer"
 )
 
 // Offer is one reading of what Redis offers of a version, and of what the shop's row has free.
