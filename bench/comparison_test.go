@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -67,8 +68,8 @@ func TestQuickReconciliation(t *testing.T) {
 
 func (s *shop) bareSnapshots(d *daemon.Daemon, scope reservation.Scope) {
 	check(d.Redis.Snapshots(s.ctx, []reservation.Scope{scope})[0].Err)
-	for cursor := (reconcile.Cursor{}); !cursor.End; {
-		page := d.Redis.ExpiryPages(s.ctx, []reconcile.PageRequest{{Scope: scope, Cursor: cursor, Limit: 1000}})[0]
+	for cursor := (stockcount.Cursor{}); !cursor.End; {
+		page := d.Redis.ExpiryPages(s.ctx, []stockcount.PageRequest{{Scope: scope, Cursor: cursor, Limit: 1000}})[0]
 		check(page.Err)
 		must(s.db.Exec(s.ctx, `SELECT count(*) FROM seckill.order_evidence WHERE reservation_id = ANY ($1)`, page.IDs))
 		cursor = page.Cursor

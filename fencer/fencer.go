@@ -11,14 +11,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
-
-// Settler carries out releases, compensations and confirmations.
-type Settler = earlyrecovery.Settler
 
 // Resender sends lost messages again.
 type Resender interface {
@@ -30,10 +26,10 @@ type Resender interface {
 type Fencer struct {
 	worker.Worker
 
-	Messages Messages
-	Settler  Settler
+	Messages earlyrecovery.Messages
+	Settler  earlyrecovery.Settler
 	Resender Resender
-	// Silence, if set, checks for a faulty consumer before row 14 releases anything.
+	// Silence checks for a faulty consumer before row 14 releases anything.
 	Silence worker.SanityChecks
 }
 
@@ -50,12 +46,9 @@ func (f *Fencer) settle(ctx context.Context, inputs []reservation.Input, tally *
 		cases[i] = worker.Decide(inputs[i], reservation.ReservationExpiry, tally)
 	}
 	cases = f.Controlled(ctx, cases, tally) // also in mode observe, so that a wrong set-up shows before it does harm
-	if f.Silence != nil {
-		var unchecked []worker.Case
-		cases, unchecked = f.Silence.Hold(ctx, cases, tally)
-		tally.Did(worker.DoneHalted, len(unchecked))
-		f.Actor.Defer(ctx, unchecked, tally)
-	}
+	cases, unchecked := f.Silence.Hold(ctx, cases, tally)
+	tally.Did(worker.DoneHalted, len(unchecked))
+	f.Actor.Defer(ctx, unchecked, tally)
 	// A hold may have begun while the evidence was gathered.
 	held, err := f.Scopes.Held(ctx)
 	if err != nil {
@@ -80,9 +73,6 @@ func (f *Fencer) leaveToScanner(ctx context.Context, cases []worker.Case, tally 
 	f.Actor.Reindex(ctx, missing, tally)
 	f.Actor.Defer(ctx, cases, tally)
 }
-
-// Messages finds messages in RocketMQ by message_id. A message without an answer is UNKNOWN.
-type Messages = earlyrecovery.Messages
 
 // Inputs gathers the evidence for the members of the pages. It changes nothing.
 func (f *Fencer) Inputs(ctx context.Context, pages []reservation.Page, tally *worker.Tally) []reservation.Input {
@@ -130,54 +120,3 @@ func (f *Fencer) addMessages(ctx context.Context, inputs []reservation.Input, ta
 		inputs[i].Orders = orders.Of(inputs[i].Member)
 	}
 }
-
-// The kinds of tasks that fencing opens. Package reservation describes them.
-//
-// Deprecated: use the constants of package reservation.
-const (
-	TaskReleaseStorm      = reservation.TaskReleaseStorm
-	TaskPostgresChanged   = reservation.TaskPostgresChanged
-	TaskFenceNotReady     = reservation.TaskFenceNotReady
-	TaskInvariantBroken   = reservation.TaskInvariantBroken
-	TaskOrderAfterRelease = reservation.TaskOrderAfterRelease
-)
-
-// The gate and its types are in package compensator, which calls it.
-type (
-	// Gate is [compensator.FenceGate].
-	//
-	// Deprecated: use that name.
-	Gate = compensator.FenceGate
-	// Fenced is [compensator.Fenced].
-	//
-	// Deprecated: use that name.
-	Fenced = compensator.Fenced
-	// ClaimStore is [compensator.ClaimStore].
-	//
-	// Deprecated: use that name.
-	ClaimStore = compensator.ClaimStore
-	// ScopedClaimStore is [compensator.ScopedClaimStore].
-	//
-	// Deprecated: use that name.
-	ScopedClaimStore = compensator.ScopedClaimStore
-	// NotReadyError is [compensator.NotReadyError].
-	//
-	// Deprecated: use that name.
-	NotReadyError = compensator.NotReadyError
-	// MaxRelease is [compensator.MaxRelease].
-	//
-	// Deprecated: use that name.
-	MaxRelease = compensator.MaxRelease
-	// ReleaseUse is [compensator.ReleaseUse].
-	//
-	// Deprecated: use that name.
-	ReleaseUse = compensator.ReleaseUse
-	// Stock is [compensator.Stock].
-	//
-	// Deprecated: use that name.
-	Stock = compensator.Stock
-	// Reserved is [compensator.Reserved].
-	//
-	// Deprecated: use that name.
-	Reserved = compensator.Reserved
-)

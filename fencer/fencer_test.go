@@ -79,7 +79,7 @@ func TestAHoldStopsARoundThatHasItsEvidence(t *testing.T) {
 		inputs[i].Member = reservation.Member{Scope: scope, Reservation: reservation.Reservation{Status: reservation.StatusReleasePending}}
 		inputs[i].Orders.State = reservation.OrderNone
 	}
-	f := &Fencer{Worker: worker.Worker{Actor: &worker.Actor{}, Scopes: h}, Settler: h, Resender: &sources{}}
+	f := &Fencer{Worker: worker.Worker{Actor: &worker.Actor{}, Scopes: h, SanityChecks: holdNone{}}, Settler: h, Resender: &sources{}, Silence: holdNone{}}
 	if f.settle(t.Context(), inputs, worker.NewTally()); len(h.settled) != 1 || h.settled[0] != scopeB {
 		t.Errorf("released in %v, want only the scope that is not held", h.settled)
 	}
@@ -98,22 +98,20 @@ func (holdNone) Hold(_ context.Context, cases []worker.Case, _ *worker.Tally) (f
 	return cases, nil
 }
 
-func TestSanityChecksHoldReleasesUnderBothNames(t *testing.T) {
+func TestEitherCheckHoldsARelease(t *testing.T) {
 	for name, c := range map[string]struct {
-		sanityChecks, controls worker.SanityChecks
-		released               int
+		sanityChecks, silence worker.SanityChecks
+		released              int
 	}{
-		"none":                {nil, nil, 1},
-		"both pass":           {holdNone{}, holdNone{}, 1},
-		"SanityChecks":        {holdAll{}, nil, 0},
-		"Controls":            {nil, holdAll{}, 0},
-		"only the new passes": {holdNone{}, holdAll{}, 0},
-		"only the old passes": {holdAll{}, holdNone{}, 0},
+		"both pass":            {holdNone{}, holdNone{}, 1},
+		"a sanity check fails": {holdAll{}, holdNone{}, 0},
+		"too many are silent":  {holdNone{}, holdAll{}, 0},
 	} {
 		h := &holdOnA{}
 		f := &Fencer{Settler: h, Resender: &sources{}}
 		f.Actor, f.Scopes = &worker.Actor{Effects: noEffects{}}, h
-		f.SanityChecks, f.Controls = c.sanityChecks, c.controls //nolint:staticcheck // the deprecated name must keep working
+		f.SanityChecks = c.sanityChecks
+		f.Silence = c.silence
 		var in reservation.Input
 		in.Member = reservation.Member{Scope: scopeB, Reservation: reservation.Reservation{Status: reservation.StatusReleasePending}}
 		in.Orders.State = reservation.OrderNone

@@ -13,17 +13,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// NotRefenced is the cause of a [reservation.TaskReleaseStorm] for a scope whose released reservations could not all
-// be found. Its releases stay halted until an operator resolves the task.
-const NotRefenced = pgauthority.NotRefenced
-
-// Released finds a scope's RELEASED reservations.
-type Released = pgauthority.Released
-
-// ReleaseAccounts is a [Released] that can tell whether it found them all.
-type ReleaseAccounts = pgauthority.ReleaseAccounts
-
-// ReleaseCounters is a [Released] that can tell from a scope's stock alone that there is nothing to fence.
+// ReleaseCounters is a [pgauthority.Released] that can tell from a scope's stock alone that there is nothing to fence.
 type ReleaseCounters interface {
 	// NeverReleased is true for each scope whose stock is complete and counts no release.
 	NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
@@ -34,9 +24,6 @@ type Registered interface {
 	// Unregistered returns bucket 0 of each version that is in Redis but not in the registry.
 	Unregistered(ctx context.Context) (lacking []reservation.Scope, failures []error)
 }
-
-// Refencing restores fences.
-type Refencing = pgauthority.Claims
 
 // ChangedPostgres is the halt that a changed PostgreSQL sets.
 type ChangedPostgres interface {
@@ -51,12 +38,12 @@ type ChangedPostgres interface {
 // release while others are not: see [Refencer.Waiting].
 //
 // Held scopes are included, since a fence changes nothing in Redis. Of a lost scope it fences what is
-// left. That scope stays halted ([NotRefenced]), because its data may come back.
+// left. That scope stays halted ([pgauthority.NotRefenced]), because its data may come back.
 type Refencer struct {
 	Observe    worker.Observing
-	Claims     Refencing
+	Claims     pgauthority.Claims
 	Changed    ChangedPostgres
-	Released   Released
+	Released   pgauthority.Released
 	Registered Registered
 	Scopes     worker.Scopes
 	Tasks      worker.Tasks
@@ -71,9 +58,6 @@ type Refencer struct {
 	registered bool // the last pass found every version of Redis in the registry
 	refenced   int
 }
-
-// DoneRefenced counts reservations whose fence is in force again.
-const DoneRefenced = pgauthority.Done
 
 // Pass does nothing unless a postgres_changed task is open. It resolves the task once all scopes are done
 // and PostgreSQL has not changed again. Calls must not overlap.
@@ -158,20 +142,13 @@ func (r *Refencer) walk(ctx context.Context, scopes []reservation.Scope, keep bo
 
 			r.mu.Lock()
 			r.done[scope] = keep && own.Err() == nil
-			r.refenced += own.Done[DoneRefenced]
+			r.refenced += own.Done[pgauthority.DoneRefenced]
 			tally.Seen += own.Seen
-			tally.Did(DoneRefenced, own.Done[DoneRefenced])
+			tally.Did(pgauthority.DoneRefenced, own.Done[pgauthority.DoneRefenced])
 			tally.Failed(own.Err())
 			r.mu.Unlock()
 		}
 	})
-}
-
-// FenceAgain restores the fences of one scope, halted or not. It needs only Claims, Released and Tasks.
-//
-// Deprecated: [Refencer.Pass] finds the scopes that need it.
-func (r *Refencer) FenceAgain(ctx context.Context, scope reservation.Scope) error {
-	return r.fences().RestoreAndReport(ctx, scope, r.Tasks)
 }
 
 func (r *Refencer) fences() pgauthority.Fences {
@@ -198,9 +175,9 @@ func sortScopes(workable worker.Workable, tally *worker.Tally) (present, lost []
 	for _, scope := range workable.Missing {
 		tally.Task(scope, reservation.TaskConfigMissing, reservation.CauseRedisLostIt, "")
 	}
-	lost = slices.Concat(workable.Missing, workable.Abandoned, workable.GivenUp, workable.HeldMissing) //nolint:staticcheck // the deprecated name must keep working
+	lost = slices.Concat(workable.Missing, workable.Abandoned, workable.HeldMissing)
 	for _, scope := range lost {
-		tally.Task(scope, reservation.TaskReleaseStorm, NotRefenced, "")
+		tally.Task(scope, reservation.TaskReleaseStorm, pgauthority.NotRefenced, "")
 	}
 	// A scope that did not answer may be lost. It would then seem to have released nothing.
 	return slices.DeleteFunc(slices.Concat(workable.Scopes, workable.Held), func(scope reservation.Scope) bool {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -86,7 +87,7 @@ func (c *changed) refencer() *Refencer {
 func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 	unreadable := &worker.UnreadableError{Key: "the-key", Err: errors.New("no hash")}
 	halts := func(s reservation.Scope, sample ...string) reservation.TaskReport {
-		return reservation.TaskReport{Kind: TaskReleaseStorm, Scope: s.Tag(), Cause: NotRefenced, Count: 1, Sample: sample}
+		return reservation.TaskReport{Kind: reservation.TaskReleaseStorm, Scope: s.Tag(), Cause: pgauthority.NotRefenced, Count: 1, Sample: sample}
 	}
 	for name, c := range map[string]struct {
 		is     changed
@@ -101,11 +102,6 @@ func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 		},
 		"given up": {
 			changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, Abandoned: []reservation.Scope{scopeB}}},
-			true,
-			[]reservation.TaskReport{halts(scopeB)},
-		},
-		"given up, under the deprecated name": {
-			changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, GivenUp: []reservation.Scope{scopeB}}}, //nolint:staticcheck // it must keep working
 			true,
 			[]reservation.TaskReport{halts(scopeB)},
 		},

@@ -13,9 +13,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Acceptance is a finding that an operator has accepted. A registry lists them with each [SKU].
-type Acceptance = stockcount.Acceptance
-
 // Accepted is a difference that still stands and is no finding, because an operator has accepted it. A bucket that Redis
 // has lost and an operator has closed is listed so too, under the check config_missing.
 type Accepted struct {
@@ -29,8 +26,8 @@ type Accepted struct {
 }
 
 // Difference is what there is to accept about a finding of a run. A stored finding has none.
-func (f *Finding) Difference() Acceptance {
-	return Acceptance{Check: f.Check, Scope: f.Scope.Reservation(), Subject: f.Subject, Facts: f.facts, Status: f.status, Message: f.Message}
+func (f *Finding) Difference() stockcount.Acceptance {
+	return stockcount.Acceptance{Check: f.Check, Scope: f.Scope.Reservation(), Subject: f.Subject, Facts: f.facts, Status: f.status, Message: f.Message}
 }
 
 // identity tells a contradiction from every other one of its check and subject.
@@ -62,13 +59,13 @@ func (v view) identified(c contradiction) contradiction {
 type acceptances map[findingKey]*followed
 
 type followed struct {
-	Acceptance
+	stockcount.Acceptance
 	stands bool // the same difference was seen
 	read   bool // its reservation was read, so it is over unless it stands
 }
 
 // add takes the acceptances that are new since the last round.
-func (all acceptances) add(skus []SKU) {
+func (all acceptances) add(skus []stockcount.SKU) {
 	for _, sku := range skus {
 		for _, a := range sku.Accepted {
 			if key := (findingKey{a.Check, a.Scope, a.Subject}); all[key] == nil || !all[key].At.Equal(a.At) {
@@ -97,9 +94,9 @@ func (r *run) rereadAccepted(ctx context.Context) (changed map[reservation.Scope
 	changed = map[reservation.Scope]bool{}
 	reader := memberReader{redis: r.source.Members, claims: r.source.Claims, scopes: r.latest}
 	for page := range slices.Chunk(r.acceptedReservations(), r.options.Batch) {
-		queries := make([]MemberQuery, len(page))
+		queries := make([]stockcount.MemberQuery, len(page))
 		for i, a := range page {
-			queries[i].Ref = Ref{Scope: a.Scope, ID: a.Subject}
+			queries[i].Ref = reservation.Ref{Scope: a.Scope, ID: a.Subject}
 		}
 		for i, v := range reader.views(ctx, queries, nil) {
 			a := page[i]
@@ -146,7 +143,7 @@ func (r *run) listAccepted() {
 
 // stillUnsold reports whether the acceptance is about the units that a version's cancelled orders hold, and their
 // number is the same.
-func (r *run) stillUnsold(a Acceptance) bool {
+func (r *run) stillUnsold(a stockcount.Acceptance) bool {
 	if a.Check != CheckCancelledHoldsStock {
 		return false
 	}
@@ -161,7 +158,7 @@ func (r *run) stillUnsold(a Acceptance) bool {
 
 // Outdated lists the acceptances whose difference has gone or changed. They must be deleted, or they would hide the
 // next difference of the same size.
-func (r *Report) Outdated() (over []Acceptance) {
+func (r *Report) Outdated() (over []stockcount.Acceptance) {
 	for _, a := range r.unseen {
 		// The daemon's probe judges cancelled orders. A check that this release does not know is left alone too.
 		ours := a.Check != CheckCancelledHoldsStock && slices.Contains(ReportKinds(), a.Check)

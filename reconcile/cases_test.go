@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -49,8 +50,8 @@ func want(t *testing.T, r *Report, lines ...string) {
 }
 
 // cancelled adds an order with the given status. held says whether its reservation holds a unit.
-func (w *world) cancelled(id string, scope reservation.Scope, held bool, status OrderStatus) {
-	w.all[id] = &booking{scope: scope, held: held, ordered: true, order: Order{
+func (w *world) cancelled(id string, scope reservation.Scope, held bool, status stockcount.OrderStatus) {
+	w.all[id] = &booking{scope: scope, held: held, ordered: true, order: stockcount.Order{
 		ReservationID: id, ActivityID: "act", SKUID: "sku", Version: scope.Version, Bucket: scope.Bucket, UserID: id, Status: status,
 	}}
 	if held {
@@ -67,16 +68,16 @@ const (
 func TestCancelledOrders(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1, 2, 100)
-	w.cancelled("holds", w.scope(0), true, OrderCancelled)
-	w.cancelled("released", w.scope(0), false, OrderCancelled)
-	w.cancelled("unknown but held", w.scope(1), true, OrderUnknown)
+	w.cancelled("holds", w.scope(0), true, stockcount.OrderCancelled)
+	w.cancelled("released", w.scope(0), false, stockcount.OrderCancelled)
+	w.cancelled("unknown but held", w.scope(1), true, stockcount.OrderUnknown)
 	r := w.run(t, Options{})
 	want(t, r, "consistent")
 	if got := *r.Scopes[0].Postgres; got != (OrdersCount{Cancelled: 2}) {
 		t.Errorf("orders %+v, want both cancelled ones", got)
 	}
 
-	w.cancelled("unknown and not held", w.scope(1), false, OrderUnknown)
+	w.cancelled("unknown and not held", w.scope(1), false, stockcount.OrderUnknown)
 	r = w.run(t, Options{})
 	want(t, r, "incomplete", "postgres "+tag1)
 	if r.Scopes[0].Verdict != VerdictConsistent || r.Scopes[1].Deviation != nil {
@@ -87,7 +88,7 @@ func TestCancelledOrders(t *testing.T) {
 func TestCancelledOrderStillInExpiry(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1, 1, 100)
-	w.cancelled("behind", w.scope(0), true, OrderCancelled)
+	w.cancelled("behind", w.scope(0), true, stockcount.OrderCancelled)
 	w.all["behind"].inE = true
 	w.stock[w.scope(0)].Expiry++
 	want(t, w.run(t, Options{}), "consistent")
@@ -99,8 +100,8 @@ func TestBucketlessOrdersOfSeveralVersions(t *testing.T) {
 	w := newWorld(1, 4, 100)
 	second := w.second(50, time.Time{})
 	for _, user := range []string{"u1", "u2", "u3", "u4", "u5"} {
-		w.cancelled("1"+user, w.scope(reservation.BucketOf("act", "sku", "1"+user, 4)), true, OrderActive)
-		w.cancelled("2"+user, second, true, OrderActive)
+		w.cancelled("1"+user, w.scope(reservation.BucketOf("act", "sku", "1"+user, 4)), true, stockcount.OrderActive)
+		w.cancelled("2"+user, second, true, stockcount.OrderActive)
 	}
 	w.bucketless()
 	r := w.run(t, Options{})
@@ -116,12 +117,12 @@ func TestBucketlessOrdersOfSeveralVersions(t *testing.T) {
 
 // second adds version 2, which has one bucket and starts at the given time.
 func (w *world) second(units int64, at time.Time) reservation.Scope {
-	w.sku.Versions = append(w.sku.Versions, Version{
-		Number: 2, Allocated: units, Count: 1, StartsAt: at, Buckets: []Bucket{{ID: 0, Initial: units, Confirmed: true}},
+	w.sku.Versions = append(w.sku.Versions, stockcount.Version{
+		Number: 2, Allocated: units, Count: 1, StartsAt: at, Buckets: []reservation.Bucket{{ID: 0, Initial: units, Confirmed: true}},
 	})
 	scope := w.scope(0)
 	scope.Version = 2
-	w.stock[scope] = &Stock{Initial: units, Available: units}
+	w.stock[scope] = &stockcount.Stock{Initial: units, Available: units}
 	return scope
 }
 
@@ -131,17 +132,17 @@ func TestOrdersWithoutVersion(t *testing.T) {
 	t.Parallel()
 	const tag2 = "a:act:s:sku:v:2:b:0"
 	w, now := newWorld(1, 1, 100), time.Now()
-	order := func(id string, scope reservation.Scope, status OrderStatus) *booking {
+	order := func(id string, scope reservation.Scope, status stockcount.OrderStatus) *booking {
 		w.cancelled(id, scope, true, status)
 		w.all[id].order.Version = -1
 		return w.all[id]
 	}
-	old := order("old", w.scope(0), OrderActive)
+	old := order("old", w.scope(0), stockcount.OrderActive)
 	want(t, w.run(t, Options{}), "consistent")
 
 	second := w.second(50, now)
-	order("new", second, OrderActive)
-	order("void", second, OrderCancelled)
+	order("new", second, stockcount.OrderActive)
+	order("void", second, stockcount.OrderCancelled)
 	r := w.run(t, Options{})
 	want(t, r, "consistent")
 	if *r.Scopes[0].Postgres != (OrdersCount{Active: 1}) || *r.Scopes[1].Postgres != (OrdersCount{Active: 1, Cancelled: 1}) {
@@ -178,15 +179,15 @@ func TestUnregisteredScope(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1, 1, 100)
 	unregistered := w.scope(3)
-	w.stock[unregistered] = &Stock{}
-	w.cancelled("r", unregistered, true, OrderActive)
+	w.stock[unregistered] = &stockcount.Stock{}
+	w.cancelled("r", unregistered, true, stockcount.OrderActive)
 	r := w.run(t, Options{})
 	want(t, r, "drift", CheckUnregisteredScope+" a:act:s:sku:v:1:b:3")
 	if r.Findings[0].Rounds != 2 || r.Scopes[0].Verdict != VerdictConsistent {
 		t.Errorf("%+v %+v", r.Findings[0], r.Scopes)
 	}
 	one := int64(0)
-	want(t, w.run(t, Options{Filter: Filter{Bucket: &one}}), "consistent")
+	want(t, w.run(t, Options{Filter: reservation.Selection{Bucket: &one}}), "consistent")
 	want(t, w.run(t, Options{Checks: []string{CheckCountDrift}}), "consistent")
 }
 
@@ -197,7 +198,7 @@ type hooked struct {
 	atRound func(round int)
 }
 
-func (h *hooked) SKUs(ctx context.Context, activityID, skuID string) ([]SKU, error) {
+func (h *hooked) SKUs(ctx context.Context, activityID, skuID string) ([]stockcount.SKU, error) {
 	h.round++
 	h.atRound(h.round)
 	return h.world.SKUs(ctx, activityID, skuID)
@@ -345,28 +346,28 @@ type failing struct {
 	bad            map[reservation.Scope]string
 }
 
-func (f failing) Freeze(ctx context.Context) (Frozen, error) {
+func (f failing) Freeze(ctx context.Context) (stockcount.Frozen, error) {
 	if f.freeze != nil {
 		return nil, f.freeze
 	}
 	return f.world.Freeze(ctx)
 }
 
-func (f failing) Stocks(ctx context.Context, scopes []reservation.Scope) []StockReply {
+func (f failing) Stocks(ctx context.Context, scopes []reservation.Scope) []stockcount.StockReply {
 	replies := f.world.Stocks(ctx, scopes)
 	for i, s := range scopes {
 		replies[i].Err, replies[i].Malformed = f.stocks[s], f.bad[s]
 		if slices.Contains(f.lacks[s], "stock") {
-			replies[i].Stock = Stock{Initial: Missing, Available: Missing, Reserved: Missing}
+			replies[i].Stock = stockcount.Stock{Initial: stockcount.Missing, Available: stockcount.Missing, Reserved: stockcount.Missing}
 		}
 	}
 	return replies
 }
 
-func (f failing) MissingFields(_ context.Context, scopes []reservation.Scope) []FieldsReply {
-	replies := make([]FieldsReply, len(scopes))
+func (f failing) MissingFields(_ context.Context, scopes []reservation.Scope) []stockcount.FieldsReply {
+	replies := make([]stockcount.FieldsReply, len(scopes))
 	for i, s := range scopes {
-		replies[i] = FieldsReply{Missing: f.lacks[s], Err: f.fields[s]}
+		replies[i] = stockcount.FieldsReply{Missing: f.lacks[s], Err: f.fields[s]}
 	}
 	return replies
 }
@@ -385,7 +386,7 @@ func TestWhatCannotBeReadIsIncomplete(t *testing.T) {
 	w := newWorld(1, 2, 100)
 	w.steps(50)
 	one, zero := w.scope(1), int64(0)
-	only := Options{Filter: Filter{Bucket: &zero}}
+	only := Options{Filter: reservation.Selection{Bucket: &zero}}
 	for name, c := range map[string]struct {
 		f    failing
 		o    Options
@@ -442,7 +443,7 @@ func TestAllocation(t *testing.T) {
 	want(t, w.run(t, Options{}), "drift", "allocation_mismatch "+tag1)
 
 	zero := int64(0)
-	r := w.run(t, Options{Filter: Filter{Bucket: &zero}})
+	r := w.run(t, Options{Filter: reservation.Selection{Bucket: &zero}})
 	want(t, r, "drift", "allocation_mismatch "+tag0)
 
 	w.sku.Versions[0].Buckets = w.sku.Versions[0].Buckets[:2]
@@ -463,7 +464,7 @@ func TestMistakes(t *testing.T) {
 	t.Parallel()
 	w := newWorld(1, 1, 100)
 	nine := int64(9)
-	if _, err := w.reconciler().Run(t.Context(), Options{Filter: Filter{Version: &nine}}); !errors.Is(err, ErrNoScope) {
+	if _, err := w.reconciler().Run(t.Context(), Options{Filter: reservation.Selection{Version: &nine}}); !errors.Is(err, ErrNoScope) {
 		t.Errorf("a filter that selects nothing: %v", err)
 	}
 	if _, err := w.reconciler().Run(t.Context(), Options{Checks: []string{"nonsense"}}); !errors.Is(err, ErrUnknownCheck) {
@@ -493,7 +494,7 @@ type staged struct {
 	atRound func(f *failing, round int)
 }
 
-func (s *staged) SKUs(ctx context.Context, activityID, skuID string) ([]SKU, error) {
+func (s *staged) SKUs(ctx context.Context, activityID, skuID string) ([]stockcount.SKU, error) {
 	s.round++
 	s.atRound(s.failing, s.round)
 	return s.failing.SKUs(ctx, activityID, skuID)
@@ -514,8 +515,8 @@ func TestSecondRoundCannotBeRead(t *testing.T) {
 		},
 		"orders, of a scope that is not registered": {
 			func(w *world) {
-				w.stock[w.scope(7)] = &Stock{}
-				w.cancelled("r", w.scope(7), true, OrderActive)
+				w.stock[w.scope(7)] = &stockcount.Stock{}
+				w.cancelled("r", w.scope(7), true, stockcount.OrderActive)
 			},
 			func(f *failing) { f.freeze = errGone },
 			[]string{"incomplete", "rounds a:act:s:sku:v:1:b:7"},
@@ -555,17 +556,17 @@ type sluggish struct {
 	frozen int
 }
 
-func (s *sluggish) SKUs(context.Context, string, string) ([]SKU, error) {
-	skus := make([]SKU, s.skus)
+func (s *sluggish) SKUs(context.Context, string, string) ([]stockcount.SKU, error) {
+	skus := make([]stockcount.SKU, s.skus)
 	for i := range skus {
 		skus[i] = s.sku
 		skus[i].SKUID = fmt.Sprintf("sku%03d", i)
-		s.stock[skus[i].Scope(s.sku.Versions[0], Bucket{})] = &Stock{Initial: 100, Available: 100}
+		s.stock[skus[i].Scope(s.sku.Versions[0], reservation.Bucket{})] = &stockcount.Stock{Initial: 100, Available: 100}
 	}
 	return skus, nil
 }
 
-func (s *sluggish) Freeze(context.Context) (Frozen, error) {
+func (s *sluggish) Freeze(context.Context) (stockcount.Frozen, error) {
 	s.frozen++
 	time.Sleep(8 * time.Second)
 	return nil, errGone

@@ -21,11 +21,11 @@ func mismatchedAllocation(k *skuReading) []contradiction {
 
 var errNotAllRead = errors.New("not every bucket of the version was read")
 
-func (k *skuReading) initialOfAll(v Version) (int64, error) {
+func (k *skuReading) initialOfAll(v stockcount.Version) (int64, error) {
 	var sum int64
 	for _, b := range v.Buckets {
 		s := k.ByName[k.SKU.Scope(v, b)]
-		if s == nil || s.Stock == nil || s.Stock.Initial == Missing {
+		if s == nil || s.Stock == nil || s.Stock.Initial == stockcount.Missing {
 			return 0, errNotAllRead
 		}
 		sum += s.Stock.Initial
@@ -38,7 +38,7 @@ func (k *skuReading) initialOfAll(v Version) (int64, error) {
 
 // differing picks the bucket to name in a finding about a version: the first with an unexpected initial stock,
 // or else the first.
-func (k *skuReading) differing(v Version) *scopeReading {
+func (k *skuReading) differing(v stockcount.Version) *scopeReading {
 	var first *scopeReading
 	for _, b := range v.Buckets {
 		s := k.ByName[k.SKU.Scope(v, b)]
@@ -57,14 +57,14 @@ func (k *skuReading) differing(v Version) *scopeReading {
 
 // total is the version's units, with all stock adjustments. The books are newer than the registry,
 // and fit the markers.
-func (k *skuReading) total(v Version) int64 {
+func (k *skuReading) total(v stockcount.Version) int64 {
 	if books, journalled := k.books[v.Number]; journalled {
 		return books.Version.Total()
 	}
 	return stockcount.Facts(v).Units
 }
 
-func allocation(k *skuReading, v Version) (contradiction, bool) {
+func allocation(k *skuReading, v stockcount.Version) (contradiction, bool) {
 	at := k.differing(v)
 	if at == nil || k.unread[v.Number] {
 		return contradiction{}, false

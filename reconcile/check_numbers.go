@@ -53,7 +53,7 @@ func brokenInvariant(k *skuReading) []contradiction {
 }
 
 // invariant says what is wrong with a stock, if something is.
-func invariant(scope reservation.Scope, stock Stock) (c contradiction, broken bool) {
+func invariant(scope reservation.Scope, stock stockcount.Stock) (c contradiction, broken bool) {
 	c = contradiction{check: CheckInvariantBroken, scope: scope}
 	difference := stock.Initial - stock.Available - stock.Reserved
 	var negative []string
@@ -126,7 +126,7 @@ func unregisteredScopes(k *skuReading) []contradiction {
 		})
 	}
 	for _, n := range k.Unregistered {
-		scope := k.SKU.Scope(Version{Number: n.Version}, Bucket{ID: n.Bucket})
+		scope := k.SKU.Scope(stockcount.Version{Number: n.Version}, reservation.Bucket{ID: n.Bucket})
 		if slices.Contains(k.unregistered, scope) { // already reported above
 			continue
 		}

@@ -27,13 +27,13 @@ const causePaidAfterRoll = "paid_after_roll"
 const causeNegativeFree = "negative_free"
 
 // onSale returns the first bucket of a version that was counted in this round, if somebody can still buy the version.
-func (k *skuReading) onSale(v Version) *scopeReading {
+func (k *skuReading) onSale(v stockcount.Version) *scopeReading {
 	at := k.first(v.Number)
 	if at == nil || !v.EndsAt.IsZero() && at.NowMS >= v.EndsAt.UnixMilli() {
 		return nil
 	}
 	// A roll's pause ends the version. A roll that was interrupted before its pause leaves the version selling.
-	sells := func(b Bucket) bool {
+	sells := func(b reservation.Bucket) bool {
 		return b.State == reservation.ScopeActive || b.State == reservation.ScopePaused && v.Successor == 0
 	}
 	if !slices.ContainsFunc(v.Buckets, sells) {
@@ -44,7 +44,7 @@ func (k *skuReading) onSale(v Version) *scopeReading {
 
 // offerOf returns the offer of a version on sale, and the bucket that its findings name. That is nil unless all
 // buckets and orders were counted.
-func (k *skuReading) offerOf(v Version) (stockcount.Offer, *scopeReading) {
+func (k *skuReading) offerOf(v stockcount.Version) (stockcount.Offer, *scopeReading) {
 	o := k.Offer(v, k.total(v), k.books[v.Number])
 	if o.Unread != nil || o.Unplaced > 0 {
 		return o, nil
@@ -199,7 +199,7 @@ func inNoRowAdvice(units int64) string {
 }
 
 // rowNote describes the shop's row by its counter, or by its free units if the sale has no counter of its own.
-func (k *skuReading) rowNote(v Version, o stockcount.Offer, byCounter string) string {
+func (k *skuReading) rowNote(v stockcount.Version, o stockcount.Offer, byCounter string) string {
 	if !o.Chain.ShowsFree() && !o.CountsEarlierRounds() {
 		return byCounter + k.wholeRowNote(v.Number)
 	}
@@ -234,7 +234,7 @@ func offerContradiction(check string, at *scopeReading, o stockcount.Offer, unit
 
 // leaveToReselling marks a contradiction that comes from a counter which the job `returns` looks after. That job opens
 // the one task for it. A difference that it is about to book by itself is no drift, or every refund would notify somebody.
-func (k *skuReading) leaveToReselling(c *contradiction, v Version) {
+func (k *skuReading) leaveToReselling(c *contradiction, v stockcount.Version) {
 	sold := k.Sold[v.Number]
 	difference := sold.Counter.Sold - sold.Orders.Active
 	if !k.returns || k.onSale(v) == nil || difference == v.Booked.Difference || sold.Orders.Unknown > 0 {

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/reconcile/stockcount"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // oversoldVersions finds the chains that have more active orders than units. The finding goes to the newest selected
@@ -20,26 +22,28 @@ func oversoldVersions(k *skuReading) (out []contradiction) {
 		chain.Find(v.Number).Units = k.total(v)
 		if at := k.mostSold(v); at != nil && chain.Room() < 0 {
 			c := oversold(chain, at)
-			c.noTask = slices.ContainsFunc(k.SKU.Versions, func(later Version) bool { return later.Number == chain.Last().Number && !k.isSelected(later) })
+			c.noTask = slices.ContainsFunc(k.SKU.Versions, func(later stockcount.Version) bool {
+				return later.Number == chain.Last().Number && !k.isSelected(later)
+			})
 			out = append(out, c)
 		}
 	}
 	return out
 }
 
-func (k *skuReading) isSelected(v Version) bool {
-	return slices.ContainsFunc(v.Buckets, func(b Bucket) bool { return k.selects(k.SKU.Scope(v, b)) })
+func (k *skuReading) isSelected(v stockcount.Version) bool {
+	return slices.ContainsFunc(v.Buckets, func(b reservation.Bucket) bool { return k.selects(k.SKU.Scope(v, b)) })
 }
 
-func (k *skuReading) isAbandoned(v Version) bool {
-	return !slices.ContainsFunc(v.Buckets, func(b Bucket) bool {
+func (k *skuReading) isAbandoned(v stockcount.Version) bool {
+	return !slices.ContainsFunc(v.Buckets, func(b reservation.Bucket) bool {
 		s := k.ByName[k.SKU.Scope(v, b)]
 		return s == nil || !s.Abandoned
 	})
 }
 
 // mostSold returns the bucket that sold most beyond its part, or nil unless every bucket was counted or is abandoned.
-func (k *skuReading) mostSold(v Version) (at *scopeReading) {
+func (k *skuReading) mostSold(v stockcount.Version) (at *scopeReading) {
 	if int64(len(v.Buckets)) != v.Count {
 		return nil
 	}

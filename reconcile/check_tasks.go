@@ -33,11 +33,6 @@ var taskKinds = func() (kinds []Check) {
 // checks of [Checks], then what workers raise.
 func Kinds() []Check { return slices.Clone(advised()) }
 
-// Kind is [FindCheck].
-//
-// Deprecated: use that name.
-func Kind(id string) (Check, bool) { return FindCheck(id) }
-
 // FindCheck returns the entry of [Kinds] with this id.
 func FindCheck(id string) (Check, bool) {
 	all := advised()

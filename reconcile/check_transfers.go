@@ -17,7 +17,7 @@ import (
 // The checks of cross-bucket transfers.
 const (
 	CheckStuckTransfer    = "stuck_transfer"
-	CheckTransferConflict = transfer.TaskConflict
+	CheckTransferConflict = reservation.TaskTransferConflict
 )
 
 // defaultStuckAfter is how long a pair of markers may be unequal.
@@ -104,7 +104,7 @@ func (k *skuReading) full(version int64) bool {
 }
 
 // expected returns the initial stock that a bucket should have after its transfers.
-func (k *skuReading) expected(v Version, b Bucket) int64 {
+func (k *skuReading) expected(v stockcount.Version, b reservation.Bucket) int64 {
 	if books, journalled := k.books[v.Number]; journalled && books.Check() == nil {
 		return books.Expected(b.ID)
 	}
@@ -140,10 +140,10 @@ func stuckTransfers(k *skuReading) []contradiction {
 // sold out, has ended, is closed or is being rolled. It may then wait indefinitely, and a roll allows for its units.
 // It goes on when a unit comes free.
 func (k *skuReading) mayWait(books transfer.Books, p transfer.Pair) bool {
-	rolled := slices.ContainsFunc(k.SKU.Versions, func(v Version) bool { return v.Number == books.Version.Key.Version && v.Successor != 0 })
+	rolled := slices.ContainsFunc(k.SKU.Versions, func(v stockcount.Version) bool { return v.Number == books.Version.Key.Version && v.Successor != 0 })
 	inRedisAlone := p.Transfer.Kind != ""
 	over := p.Donor.State == reservation.ScopeClosed || p.Donor.TimeMS >= books.Version.EndsAt.UnixMilli()
-	offered := slices.ContainsFunc(books.Version.Buckets, func(b transfer.Bucket) bool {
+	offered := slices.ContainsFunc(books.Version.Buckets, func(b reservation.Bucket) bool {
 		return b.State != reservation.ScopeClosed && books.Buckets[b.ID].Available > 0
 	})
 	return p.Starved() && (rolled || inRedisAlone && (over || !offered))
@@ -201,7 +201,7 @@ func conflictingTransfers(k *skuReading) []contradiction {
 
 // firstFull returns the first bucket of the version that is read. The worker names the same one, so both
 // report one task.
-func (k *skuReading) firstFull(v Version) *scopeReading {
+func (k *skuReading) firstFull(v stockcount.Version) *scopeReading {
 	for _, b := range v.Buckets {
 		if s := k.ByName[k.SKU.Scope(v, b)]; s != nil && s.Full {
 			return s

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -145,7 +146,7 @@ func newWalked(every time.Duration) *walked {
 }
 
 // orders returns the position in a SKU's orders. A new scope resets it.
-func (w *walked) orders(k SKU, scopes []reservation.Scope) *SKUProgress {
+func (w *walked) orders(k stockcount.SKU, scopes []reservation.Scope) *SKUProgress {
 	name := skuName{k.ActivityID, k.SKUID}
 	var names []Scope
 	for _, s := range scopes {
@@ -325,9 +326,9 @@ func (p *setPass) resume(from Progress) {
 // found in the first round of this one.
 func (p *setPass) suspectAgain(s Suspect) {
 	scope := s.Scope.Reservation()
-	of := suspects{query: MemberQuery{Ref: Ref{Scope: scope, ID: s.ReservationID}, UserID: s.UserID, RequestID: s.RequestID}, open: map[aspect]*streak{}}
+	of := suspects{query: stockcount.MemberQuery{Ref: reservation.Ref{Scope: scope, ID: s.ReservationID}, UserID: s.UserID, RequestID: s.RequestID}, open: map[aspect]*streak{}}
 	if s.ReservationID == "" {
-		of.query, of.result = MemberQuery{}, RequestResult{Scope: scope, Shard: s.Shard, RequestID: s.RequestID}
+		of.query, of.result = stockcount.MemberQuery{}, RequestResult{Scope: scope, Shard: s.Shard, RequestID: s.RequestID}
 	}
 	for _, o := range s.Open {
 		of.open[aspect{o.Check, o.Subject}] = newStreak(contradiction{check: o.Check, scope: scope, subject: o.Subject, cause: o.Cause})

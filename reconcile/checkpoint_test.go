@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -209,7 +210,7 @@ func (s *sale) through(checks []string, scopes ...reconcile.Scope) reconcile.Pro
 		SKUs:      []reconcile.SKUProgress{{ActivityID: scopes[0].ActivityID, SKUID: scopes[0].SKUID, Scopes: scopes, Done: true}},
 	}
 	for _, scope := range scopes {
-		first := s.stocks.ExpiryPages(s.t.Context(), []reconcile.PageRequest{{Scope: scope.Reservation(), Limit: 1}})[0]
+		first := s.stocks.ExpiryPages(s.t.Context(), []stockcount.PageRequest{{Scope: scope.Reservation(), Limit: 1}})[0]
 		if first.Err != nil || first.Cursor.Server == "" {
 			s.t.Fatalf("%+v", first)
 		}

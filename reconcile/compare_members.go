@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -369,7 +370,7 @@ func ContradictsDecided(m reservation.Member, record reservation.Record, closed 
 		return nil
 	}
 	v := view{
-		state: MemberState{Member: m}, record: record, closed: closed,
+		state: stockcount.MemberState{Member: m}, record: record, closed: closed,
 		evidence: reservation.ClassifyOrders(m.Scope, m.Reservation.UserID, record),
 	}
 	found, alone := judgeOrders(v)

@@ -15,16 +15,17 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 )
 
 // between does something at the start of a round, before the registry is read.
 type between struct {
-	reconcile.Registry
+	stockcount.Registry
 	round   int
 	atRound map[int]func()
 }
 
-func (b *between) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile.SKU, error) {
+func (b *between) SKUs(ctx context.Context, activityID, skuID string) ([]stockcount.SKU, error) {
 	b.round++
 	if do := b.atRound[b.round]; do != nil {
 		do()
@@ -34,11 +35,11 @@ func (b *between) SKUs(ctx context.Context, activityID, skuID string) ([]reconci
 
 // beforeOrders runs do once, just before the orders are read.
 type beforeOrders struct {
-	reconcile.Orders
+	stockcount.Orders
 	do func()
 }
 
-func (b *beforeOrders) Freeze(ctx context.Context) (reconcile.Frozen, error) {
+func (b *beforeOrders) Freeze(ctx context.Context) (stockcount.Frozen, error) {
 	if b.do != nil {
 		b.do()
 		b.do = nil

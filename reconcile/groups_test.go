@@ -13,24 +13,25 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // watched counts scans of reservation_expiry and snapshots of the orders.
 type watched struct {
 	stockSource
-	reconcile.Orders
+	stockcount.Orders
 	scans, snapshots int
 	afterA           func() // runs once, after the first read of stocks
 }
 
-type stockSource = reconcile.Stocks
+type stockSource = stockcount.Stocks
 
 func (w *watched) install(r *reconcile.Reconciler) {
 	w.stockSource, w.Orders, r.Stocks, r.Orders = r.Stocks, r.Orders, w, w
 }
 
-func (w *watched) Stocks(ctx context.Context, scopes []reservation.Scope) []reconcile.StockReply {
+func (w *watched) Stocks(ctx context.Context, scopes []reservation.Scope) []stockcount.StockReply {
 	if w.afterA != nil {
 		defer w.afterA()
 		w.afterA = nil
@@ -38,12 +39,12 @@ func (w *watched) Stocks(ctx context.Context, scopes []reservation.Scope) []reco
 	return w.stockSource.Stocks(ctx, scopes)
 }
 
-func (w *watched) ExpiryPages(ctx context.Context, requests []reconcile.PageRequest) []reconcile.PageReply {
+func (w *watched) ExpiryPages(ctx context.Context, requests []stockcount.PageRequest) []stockcount.PageReply {
 	w.scans += len(requests)
 	return w.stockSource.ExpiryPages(ctx, requests)
 }
 
-func (w *watched) Freeze(ctx context.Context) (reconcile.Frozen, error) {
+func (w *watched) Freeze(ctx context.Context) (stockcount.Frozen, error) {
 	w.snapshots++
 	return w.Orders.Freeze(ctx)
 }

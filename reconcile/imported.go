@@ -11,12 +11,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ImportRegistry is a [Registry] that knows which versions the shop's own tool has made.
+// ImportRegistry is a [stockcount.Registry] that knows which versions the shop's own tool has made.
 type ImportRegistry interface {
 	ImportedVersions(ctx context.Context, activityID, skuID string) ([]reservation.ImportedVersion, error)
 }
 
-// OwnerReader is a [Stocks] that can tell what that tool has changed since.
+// OwnerReader is a [stockcount.Stocks] that can tell what that tool has changed since.
 type OwnerReader interface {
 	OwnerChanges(ctx context.Context, versions []reservation.ImportedVersion) ([]reservation.OwnerChange, []error)
 }

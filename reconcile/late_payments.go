@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // explainLatePayments gives one piece of advice to all findings that late payments cause in sold-out buckets. Their checks and
@@ -37,7 +38,7 @@ func (c reconciliation) explainLatePayments() {
 func (c reconciliation) isLatePayment(f Finding) bool {
 	lacksUnit := f.Stands() && (f.Check == CheckLostReservation || f.Check == CheckDeficit)
 
-	return lacksUnit && c.paidLate[Ref{Scope: f.Scope.Reservation(), ID: f.Subject}]
+	return lacksUnit && c.paidLate[reservation.Ref{Scope: f.Scope.Reservation(), ID: f.Subject}]
 }
 
 func (s ScopeReport) soldOut() bool {

@@ -12,7 +12,7 @@ import (
 
 // view is one reservation as Redis and PostgreSQL show it.
 type view struct {
-	state    MemberState
+	state    stockcount.MemberState
 	evidence reservation.OrderEvidence
 	record   reservation.Record
 	closed   bool  // the version takes no reservations any more
@@ -38,7 +38,7 @@ func (r memberReader) sparingOthers() memberReader {
 }
 
 // failsWith names the queries whose records fail together.
-func (r memberReader) failsWith(q MemberQuery) reservation.Scope {
+func (r memberReader) failsWith(q stockcount.MemberQuery) reservation.Scope {
 	if r.sparesOthers {
 		return q.Scope
 	}
@@ -71,7 +71,7 @@ func recordsOf[K comparable](ctx context.Context, claims Claims, sets map[K][]st
 }
 
 // read returns one view for each query.
-func (r memberReader) read(ctx context.Context, queries []MemberQuery) []view {
+func (r memberReader) read(ctx context.Context, queries []stockcount.MemberQuery) []view {
 	views := make([]view, len(queries))
 	for i, v := range r.views(ctx, queries, nil) {
 		views[i] = v
@@ -81,8 +81,8 @@ func (r memberReader) read(ctx context.Context, queries []MemberQuery) []view {
 
 // views has read both sides when it returns, and then makes one view at a time. Redis is read first: PostgreSQL
 // decides, so its answer must be the newer one. results are nil, or those of [ScannedMembers].
-func (r memberReader) views(ctx context.Context, queries []MemberQuery, results []string) iter.Seq2[int, view] {
-	var states []MemberState
+func (r memberReader) views(ctx context.Context, queries []stockcount.MemberQuery, results []string) iter.Seq2[int, view] {
+	var states []stockcount.MemberState
 	if source, ok := r.redis.(ScannedMembers); ok && results != nil {
 		states = source.ScannedStates(ctx, queries, results)
 	} else {
@@ -121,8 +121,8 @@ func (r memberReader) views(ctx context.Context, queries []MemberQuery, results 
 
 // inOtherBuckets looks for reservations that seem lost in the other buckets of their version, by the index of their state.
 // If an order names no bucket, its user tells it, and staff may have changed the user. A restore would then take a second unit.
-func (r memberReader) inOtherBuckets(ctx context.Context, states []MemberState, records map[string]reservation.Record) map[int]HeldReply {
-	var queries []MemberQuery
+func (r memberReader) inOtherBuckets(ctx context.Context, states []stockcount.MemberState, records map[string]reservation.Record) map[int]stockcount.HeldReply {
+	var queries []stockcount.MemberQuery
 	var of []int
 	for i := range states {
 		s := &states[i]
@@ -131,17 +131,17 @@ func (r memberReader) inOtherBuckets(ctx context.Context, states []MemberState, 
 		}
 		for bucket := range r.scopes[s.Scope].Version.Count {
 			if bucket != s.Scope.Bucket {
-				queries, of = append(queries, MemberQuery{Ref: Ref{Scope: s.Scope.VersionID().Scope(bucket), ID: s.ID}}), append(of, i)
+				queries, of = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: s.Scope.VersionID().Scope(bucket), ID: s.ID}}), append(of, i)
 			}
 		}
 	}
 	if len(queries) == 0 {
 		return nil
 	}
-	found := map[int]HeldReply{}
+	found := map[int]stockcount.HeldReply{}
 	for k, other := range r.redis.MemberStates(ctx, queries) {
 		if !found[of[k]].There && (other.Err != nil || !other.Missing) {
-			found[of[k]] = HeldReply{There: other.Err == nil, Err: other.Err}
+			found[of[k]] = stockcount.HeldReply{There: other.Err == nil, Err: other.Err}
 		}
 	}
 	return found
@@ -153,7 +153,7 @@ func placedByUser(s reservation.Scope, record reservation.Record) bool {
 	return e.State == reservation.OrderExists && e.Active && record.Orders[0].Bucket < 0
 }
 
-func newView(state MemberState, record reservation.Record, scope *scopeReading) view {
+func newView(state stockcount.MemberState, record reservation.Record, scope *scopeReading) view {
 	if state.Missing && reservation.ValidateID(state.ID) != nil {
 		state.Malformed = &reservation.MalformedError{Cause: "invalid_id", Field: "reservation_id"}
 	}

@@ -7,107 +7,37 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Package [counting] describes these types in full.
-type (
-	// Registry lists what was ever allocated and registered.
-	Registry = stockcount.Registry
-	// SKU is a SKU of an activity as the registry has it.
-	SKU = stockcount.SKU
-	// Version is one activity version of a SKU.
-	Version = stockcount.Version
-	// Booked is what the registry holds about a difference between the shop's counter and its orders.
-	Booked = stockcount.Corrections
-	// Bucket is a registered bucket.
-	Bucket = stockcount.Bucket
-
-	// Stocks is the Redis side of the quick checks.
-	Stocks = stockcount.Stocks
-	// Stock is a scope's numbers at one instant.
-	Stock = stockcount.Stock
-	// StockReply is a scope's stock, or why it could not be read.
-	StockReply = stockcount.StockReply
-	// FieldsReply names what is missing.
-	FieldsReply = stockcount.FieldsReply
-	// UnregisteredReply names bucket 0 of each version that is not registered.
-	UnregisteredReply = stockcount.UnregisteredReply
-	// PageRequest asks for a page of a scope's reservation_expiry.
-	PageRequest = stockcount.PageRequest
-	// PageReply is a page of an index, and the cursor of the next one.
-	PageReply = stockcount.PageReply
-	// Cursor is a position in the scan of one key.
-	Cursor = stockcount.Cursor
-	// ServersChangeError means that a key changed servers too often to be scanned completely.
-	ServersChangeError = stockcount.ServersChangeError
-	// Ref names a reservation.
-	Ref = stockcount.Ref
-	// HeldReply says what a reservation's hash shows.
-	HeldReply = stockcount.HeldReply
-	// MemberQuery names a reservation.
-	MemberQuery = stockcount.MemberQuery
-	// MemberState is what Redis holds of a reservation.
-	MemberState = stockcount.MemberState
-
-	// Orders is the PostgreSQL side.
-	Orders = stockcount.Orders
-	// Frozen is a snapshot of the orders.
-	Frozen = stockcount.Frozen
-	// OrderWalk says which orders [Frozen].Walk gives.
-	OrderWalk = stockcount.OrderWalk
-	// OrderCount counts the orders that name a version and a bucket.
-	OrderCount = stockcount.OrderCount
-	// OrderStatus is what an order's status means.
-	OrderStatus = stockcount.OrderStatus
-	// Order is an order as far as counting it needs.
-	Order = stockcount.Order
-	// SoldCounter is a row of seckill.stock_evidence: the shop's own counter, which it changes in the transaction that creates an order.
-	SoldCounter = stockcount.SoldCounter
-	// Authority knows whether this PostgreSQL is the one that decides (docs/operate/postgres.md).
-	Authority = stockcount.Authority
-	// Placer keeps the versions of orders in their claims.
-	Placer = stockcount.Placer
-)
-
-// Missing stands for a number that is not there.
-const Missing = stockcount.Missing
-
-// The statuses of an order.
-const (
-	OrderUnknown   = stockcount.OrderUnknown
-	OrderActive    = stockcount.OrderActive
-	OrderCancelled = stockcount.OrderCancelled
-)
-
 // Members is the Redis side of the set checks. Each reply has its own error.
 type Members interface {
 	// MemberStates reads reservations with all that belongs to them.
-	MemberStates(ctx context.Context, queries []MemberQuery) []MemberState
+	MemberStates(ctx context.Context, queries []stockcount.MemberQuery) []stockcount.MemberState
 	// ResultPages reads one page of a request shard for each request, with the
 	// guarantee of ExpiryPages.
 	ResultPages(ctx context.Context, requests []ShardRequest) []ShardReply
 	// OwnResults reads the result of each reservation's own request: the one
 	// that the query names, or else its hash. It is "" if there is none or the read failed.
-	OwnResults(ctx context.Context, queries []MemberQuery) []string
+	OwnResults(ctx context.Context, queries []stockcount.MemberQuery) []string
 	// Results reads single request results again; one that is gone has no value.
 	Results(ctx context.Context, results []RequestResult) []ResultReply
 	// IndexPages reads one page of an index for each request, with the promise
 	// of ExpiryPages.
-	IndexPages(ctx context.Context, index reservation.Index, requests []PageRequest) []PageReply
+	IndexPages(ctx context.Context, index reservation.Index, requests []stockcount.PageRequest) []stockcount.PageReply
 	// Immortal lists each scope's keys that never expire, except those of its reservations.
-	Immortal(ctx context.Context, scopes []reservation.Scope) []FieldsReply
+	Immortal(ctx context.Context, scopes []reservation.Scope) []stockcount.FieldsReply
 }
 
 // ShardRequest asks for a page of a request shard.
 type ShardRequest struct {
 	Scope  reservation.Scope
 	Shard  int
-	Cursor Cursor
+	Cursor stockcount.Cursor
 	Limit  int // about so many results
 }
 
 // ShardReply is a page of a request shard, and the cursor of the next one.
 type ShardReply struct {
 	Results []RequestResult
-	Cursor  Cursor
+	Cursor  stockcount.Cursor
 	Err     error
 }
 
@@ -139,7 +69,7 @@ type Claims interface {
 type OrderRows interface {
 	// OrderRows is OrderPage with each row's request, user, version and bucket. The limit counts rows, and an
 	// order may have several.
-	OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]Order, error)
+	OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]stockcount.Order, error)
 }
 
 // ShardSizes is an optional part of [Members]. It saves a walk over a small scope from scanning empty shards.
@@ -152,7 +82,7 @@ type ShardSizes interface {
 type ScannedMembers interface {
 	// ScannedStates is MemberStates for a caller that has just read the results of the queries' requests.
 	// A result is read again if it is "", or if the hash names another request.
-	ScannedStates(ctx context.Context, queries []MemberQuery, results []string) []MemberState
+	ScannedStates(ctx context.Context, queries []stockcount.MemberQuery, results []string) []stockcount.MemberState
 }
 
 // Mender changes Redis. Each script is idempotent and checks its precondition itself. Each reply has its own
@@ -161,25 +91,13 @@ type Mender interface {
 	// Apply runs the effects, each chain in its order.
 	Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied
 	// RestoreOrders rebuilds reservations from their orders.
-	RestoreOrders(ctx context.Context, requests []RestoreRequest) []RestoreReply
+	RestoreOrders(ctx context.Context, requests []reservation.RestoreRequest) []reservation.RestoreReply
 	// MarkUsers points the user keys at reservations, if they are still
 	// those that were seen.
-	MarkUsers(ctx context.Context, requests []MarkRequest) []MarkReply
+	MarkUsers(ctx context.Context, requests []reservation.MarkRequest) []reservation.MarkReply
 	// PublishAvailable tells gateways that units came free.
 	PublishAvailable(ctx context.Context, scopes []reservation.Scope) error
 }
-
-// RestoreRequest is [reservation.RestoreRequest].
-type RestoreRequest = reservation.RestoreRequest
-
-// RestoreReply is [reservation.RestoreReply].
-type RestoreReply = reservation.RestoreReply
-
-// MarkRequest is [reservation.MarkRequest].
-type MarkRequest = reservation.MarkRequest
-
-// MarkReply is [reservation.MarkReply].
-type MarkReply = reservation.MarkReply
 
 // Guard says what may be changed now.
 type Guard interface {
@@ -195,7 +113,7 @@ type Guard interface {
 	Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
 	// AfterRelease reports whether a task order_after_release may cover the reservation.
 	// Its request result proves no deduction then.
-	AfterRelease(ctx context.Context, ref Ref) (bool, error)
+	AfterRelease(ctx context.Context, ref reservation.Ref) (bool, error)
 }
 
 // ScopedGuard is a [Guard] that can answer for some scopes only, so that an unreachable scope holds up no
@@ -213,7 +131,7 @@ type ReleaseGuard interface {
 // DeficitRecorder is a [Guard] that records the orders for which no unit is left, so that they get the next ones
 // that come free. With another Guard they are tried again in every pass.
 type DeficitRecorder interface {
-	NoteOrdersWithoutUnit(ctx context.Context, refs []Ref, actor string) error
+	NoteOrdersWithoutUnit(ctx context.Context, refs []reservation.Ref, actor string) error
 }
 
 // ClaimCorrector is a [Guard] that can correct the order numbers in claims.

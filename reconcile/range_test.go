@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -94,7 +95,7 @@ func TestSoldCounterBesideTraffic(t *testing.T) {
 		w.counts = true
 		second := w.second(50, time.Time{})
 		for i := range 3 {
-			w.cancelled(fmt.Sprint("second", i), second, true, OrderActive)
+			w.cancelled(fmt.Sprint("second", i), second, true, stockcount.OrderActive)
 		}
 		w.steps(200)
 		w.busy = 12
@@ -107,21 +108,21 @@ func TestSoldCounterBesideTraffic(t *testing.T) {
 // scripted returns the prepared stocks first, and then those of its world.
 type scripted struct {
 	*world
-	first []Stock
+	first []stockcount.Stock
 }
 
-func (s *scripted) Stocks(ctx context.Context, scopes []reservation.Scope) []StockReply {
+func (s *scripted) Stocks(ctx context.Context, scopes []reservation.Scope) []stockcount.StockReply {
 	if len(s.first) == 0 {
 		return s.world.Stocks(ctx, scopes)
 	}
-	reply := StockReply{Stock: s.first[0]}
+	reply := stockcount.StockReply{Stock: s.first[0]}
 	s.first = s.first[1:]
-	return []StockReply{reply}
+	return []stockcount.StockReply{reply}
 }
 
 func TestACountAcrossAFailoverIsMadeAgain(t *testing.T) {
 	t.Parallel()
-	for name, stocks := range map[string][]Stock{
+	for name, stocks := range map[string][]stockcount.Stock{
 		"returns were lost": {{Initial: 9, Available: 7, Reserved: 2, ReturnedTotal: 1}, {Initial: 9, Available: 7, Reserved: 2}},
 		"orders were lost":  {{Initial: 9, Available: 6, Reserved: 3}, {Initial: 9, Available: 7, Reserved: 2}},
 	} {

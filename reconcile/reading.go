@@ -101,7 +101,7 @@ func (r *reader) readUnregistered(ctx context.Context, g group) {
 	if len(g) == 0 {
 		return
 	}
-	skus := make([]SKU, len(g))
+	skus := make([]stockcount.SKU, len(g))
 	for i, k := range g {
 		skus[i] = k.SKU
 	}
@@ -127,7 +127,7 @@ func (k *skuReading) where(keep func(*scopeReading) bool) []*scopeReading {
 
 type skuName struct{ activityID, skuID string }
 
-func nameOf(sku SKU) skuName { return skuName{sku.ActivityID, sku.SKUID} }
+func nameOf(sku stockcount.SKU) skuName { return skuName{sku.ActivityID, sku.SKUID} }
 
 func skuOf(s reservation.Scope) skuName { return skuName{s.ActivityID, s.SKUID} }
 
@@ -142,7 +142,7 @@ var essentialFields = []string{"meta", "meta.state", "stock", "stock.initial", "
 func noteAbandoned(k *skuReading) {
 	for _, s := range k.Scopes {
 		lost := slices.ContainsFunc(s.Missing, func(field string) bool { return slices.Contains(essentialFields, field) }) ||
-			s.Stock != nil && min(s.Stock.Initial, s.Stock.Available, s.Stock.Reserved) == Missing
+			s.Stock != nil && min(s.Stock.Initial, s.Stock.Available, s.Stock.Reserved) == stockcount.Missing
 		if lost && s.Bucket.State == reservation.ScopeClosed {
 			*s = scopeReading{Scope: s.Scope, Version: s.Version, Bucket: s.Bucket, Asked: s.Asked, Full: s.Full, Sibling: s.Sibling, Abandoned: true}
 		}
@@ -212,7 +212,7 @@ const RetentionMargin = time.Minute
 // far ahead, a run would compare nothing and call it consistent. So a scope is skipped only if its own node
 // agrees.
 func (r *run) confirmExpired(ctx context.Context) {
-	var asked []*Bucket
+	var asked []*reservation.Bucket
 	var scopes []reservation.Scope
 	for _, sku := range r.skus {
 		for _, v := range sku.Versions {

@@ -13,9 +13,9 @@ import (
 // LatePayments is a [Guard] that tracks orders which were paid after their unit had been resold.
 type LatePayments interface {
 	// NoteLatePayments records that the orders have just begun to wait for a unit.
-	NoteLatePayments(ctx context.Context, refs []Ref, actor string) error
+	NoteLatePayments(ctx context.Context, refs []reservation.Ref, actor string) error
 	// RecentLatePayments lists the recorded orders that are not overdue yet.
-	RecentLatePayments(ctx context.Context) ([]Ref, error)
+	RecentLatePayments(ctx context.Context) ([]reservation.Ref, error)
 }
 
 // paidLate reports whether the reservation's unit was returned, and its order is active again.
@@ -25,7 +25,7 @@ func (v view) paidLate() bool {
 
 // recheck is the last step of a run. Counts and members are read seconds apart, and an order that gets its unit in
 // between leaves a difference that no member explains. noted holds the findings from before the repairs.
-func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation, noted map[findingKey]MemberQuery) *Report {
+func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation, noted map[findingKey]stockcount.MemberQuery) *Report {
 	report := last.report
 	last.excuseRepaidOrders()
 	r.excuseBeyondQuota(ctx, last)
@@ -71,13 +71,13 @@ type lateOrders struct {
 
 // recheckLatePayments drops the findings of orders that have got their unit since, and marks those that have just
 // begun to wait as work in progress.
-func (c reconciliation) recheckLatePayments(ctx context.Context, payments LatePayments, noted map[findingKey]MemberQuery) map[Scope]lateOrders {
+func (c reconciliation) recheckLatePayments(ctx context.Context, payments LatePayments, noted map[findingKey]stockcount.MemberQuery) map[Scope]lateOrders {
 	refs, err := payments.RecentLatePayments(ctx)
 	if err != nil {
 		return nil // the findings stand
 	}
 	late := map[Scope]lateOrders{}
-	recent := map[Ref]bool{}
+	recent := map[reservation.Ref]bool{}
 	for _, ref := range refs {
 		recent[ref] = true
 		late[jsonScope(ref.Scope)] = lateOrders{waiting: late[jsonScope(ref.Scope)].waiting + 1}
@@ -107,7 +107,7 @@ func (c reconciliation) recheckLatePayments(ctx context.Context, payments LatePa
 }
 
 // lateFindings returns the standing findings about late payments, and how to read each again.
-func (c reconciliation) lateFindings() (findings []*Finding, queries []MemberQuery) {
+func (c reconciliation) lateFindings() (findings []*Finding, queries []stockcount.MemberQuery) {
 	for i, f := range c.report.Findings {
 		query := c.queries[findingKey{CheckLostReservation, f.Scope.Reservation(), f.Subject}]
 		if c.paidLate[query.Ref] && f.Stands() && !f.inProgress && (f.Check == CheckLostReservation || f.Check == CheckDeficit) {

@@ -14,11 +14,11 @@ import (
 
 // Reconciler compares the scopes of a registry. It is safe for concurrent use.
 type Reconciler struct {
-	Registry Registry
-	Stocks   Stocks
-	Orders   Orders
+	Registry stockcount.Registry
+	Stocks   stockcount.Stocks
+	Orders   stockcount.Orders
 	// Authority checks that Orders come from the PostgreSQL that decides. It is optional.
-	Authority Authority
+	Authority stockcount.Authority
 	// Members and Claims are for the set checks; without them none is made.
 	Members Members
 	Claims  Claims
@@ -48,7 +48,7 @@ func (r *Reconciler) now() time.Time {
 // Options say what a run compares and how. The zero value compares everything.
 type Options struct {
 	RunID  string // names the report; empty: a new one
-	Filter Filter
+	Filter reservation.Selection
 	Checks []string      // ids; empty: all
 	Settle time.Duration // between two rounds; reconcile.settle
 	Batch  int           // members or orders in one page; 0 means 1000
@@ -120,9 +120,6 @@ func (o Options) selects(s reservation.Scope) bool {
 
 func (o Options) selectsAll() bool { return o.Filter.All() && o.Only == nil }
 
-// Filter selects scopes; what is not set selects all.
-type Filter = reservation.Selection
-
 // ErrNoScope means that the filter selects nothing. That is a mistake, and never "consistent".
 var ErrNoScope = errors.New("no registered scope within its retention matches the filter")
 
@@ -162,8 +159,8 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 	}
 	p := &repairer{
 		members: found.members, queries: found.queries, report: found.report, options: *o.Repair, batch: o.Batch,
-		mender: r.Mender, reapplier: reapplierOf(r.Mender), mover: r.Mover, books: r.Transfers, guard: r.Guard, trail: r.Trail, deficit: map[Ref]bool{},
-		counter: r.counter(), stillCounted: map[Ref]bool{}, recreated: map[reservation.VersionID]map[string]bool{},
+		mender: r.Mender, reapplier: reapplierOf(r.Mender), mover: r.Mover, books: r.Transfers, guard: r.Guard, trail: r.Trail, deficit: map[reservation.Ref]bool{},
+		counter: r.counter(), stillCounted: map[reservation.Ref]bool{}, recreated: map[reservation.VersionID]map[string]bool{},
 		keptNumbers: map[reservation.VersionID]bool{}, renumberAll: slices.Contains(o.Checks, CheckOrderRenumbered),
 	}
 	if o.AwaitLatePayments {
@@ -206,10 +203,10 @@ func (r *Reconciler) repairs() bool { return r.Mender != nil && r.Guard != nil &
 type reconciliation struct {
 	report    *Report
 	members   memberReader
-	queries   map[findingKey]MemberQuery // how to read the member of each finding again
-	positions map[skuName]position       // where walks ran out of time; nil if no set pass began
-	turns     map[skuName]turn           // nil if the run was stopped
-	paidLate  map[Ref]bool               // see [setPass]
+	queries   map[findingKey]stockcount.MemberQuery // how to read the member of each finding again
+	positions map[skuName]position                  // where walks ran out of time; nil if no set pass began
+	turns     map[skuName]turn                      // nil if the run was stopped
+	paidLate  map[reservation.Ref]bool              // see [setPass]
 }
 
 func (c reconciliation) mayNeedRepair() bool {
@@ -263,46 +260,19 @@ func stopCause(ctx context.Context) error {
 	return nil
 }
 
-// Counter counts single scopes for transfers. It only reads, and remembers nothing. Its fields are those of
-// [Reconciler].
-//
-// Deprecated: use [Reconciler.Run], whose report has the deviation of each scope.
-type Counter struct {
-	Registry  Registry
-	Stocks    Stocks
-	Orders    Orders
-	Members   Members
-	Authority Authority
-}
-
-// Deviations returns how many more units each scope has reserved than its reservations and orders hold. Of a
-// range it returns the value nearest to zero. It makes only one round: the transfer planner asks again in its
-// next pass.
-func (c Counter) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
-	counter := stockcount.Counter{Registry: c.Registry, Stocks: c.Stocks, Orders: c.Orders, Members: c.Members, Authority: c.Authority}
-	return counter.Deviations(ctx, scopes)
-}
-
 func (r *Reconciler) counter() *stockcount.Counter {
 	return &stockcount.Counter{Registry: r.Registry, Stocks: r.Stocks, Orders: r.Orders, Members: r.Members, Authority: r.Authority}
 }
 
-// Deviations is [Counter.Deviations] over the Reconciler's sources.
-//
-// Deprecated: use [Reconciler.Run], whose report has the deviation of each scope.
-func (r *Reconciler) Deviations(ctx context.Context, scopes []reservation.Scope) []transfer.Deviation {
-	return Counter{r.Registry, r.Stocks, r.Orders, r.Members, r.Authority}.Deviations(ctx, scopes)
-}
-
 // PlaceOrders writes the version into the claims of orders that name none, where it can be proved. It then
 // survives the loss of their reservations.
-func (r *Reconciler) PlaceOrders(ctx context.Context, placer Placer, activityID, skuID string) error {
+func (r *Reconciler) PlaceOrders(ctx context.Context, placer stockcount.Placer, activityID, skuID string) error {
 	return r.counter().PlaceOrders(ctx, placer, activityID, skuID)
 }
 
 // PlaceOrdersOf is [Reconciler.PlaceOrders] for the SKUs in which a run had to ask Redis
 // for the versions of orders.
-func (r *Reconciler) PlaceOrdersOf(ctx context.Context, placer Placer, report *Report) error {
+func (r *Reconciler) PlaceOrdersOf(ctx context.Context, placer stockcount.Placer, report *Report) error {
 	var errs []error
 	for sku := range report.versionless {
 		errs = append(errs, r.PlaceOrders(ctx, placer, sku.activityID, sku.skuID))

@@ -48,7 +48,7 @@ func keyOf(f Finding) findingKey { return findingKey{f.Check, f.Scope.Reservatio
 // repairer carries out the repairs of a run.
 type repairer struct {
 	members      memberReader
-	queries      map[findingKey]MemberQuery
+	queries      map[findingKey]stockcount.MemberQuery
 	mender       Mender
 	reapplier    worker.Reapplier // nil if the mender is none
 	mover        Mover
@@ -58,11 +58,11 @@ type repairer struct {
 	trail        Trail
 	options      RepairOptions
 	report       *Report
-	deficit      map[Ref]bool
+	deficit      map[reservation.Ref]bool
 	counter      *stockcount.Counter
-	stillCounted map[Ref]bool // lost orders whose bucket has not lost their units
-	paidLate     map[Ref]bool // orders whose wait for a unit has only just begun, unless it is recorded already
-	gaps         []Incomplete // of the audit trail
+	stillCounted map[reservation.Ref]bool // lost orders whose bucket has not lost their units
+	paidLate     map[reservation.Ref]bool // orders whose wait for a unit has only just begun, unless it is recorded already
+	gaps         []Incomplete             // of the audit trail
 	tried        bool
 
 	keptNumbers map[reservation.VersionID]bool            // the guard's answers
@@ -73,7 +73,7 @@ type repairer struct {
 // item is a finding on its way to repair.
 type item struct {
 	finding *Finding
-	query   MemberQuery
+	query   stockcount.MemberQuery
 	before  *view
 }
 
@@ -198,7 +198,7 @@ func (p *repairer) keepsNumbers(ctx context.Context, v reservation.VersionID) bo
 }
 
 // wasRecreated reports whether the order number in Redis is known to be that of a lost order.
-func (p *repairer) wasRecreated(ctx context.Context, ref Ref) bool {
+func (p *repairer) wasRecreated(ctx context.Context, ref reservation.Ref) bool {
 	v := ref.Scope.VersionID()
 	guard, can := p.guard.(worker.RecoveryGuard)
 	if _, asked := p.recreated[v]; can && !asked {
@@ -348,7 +348,7 @@ func (r *Report) unread(f Finding) bool {
 func (p *repairer) nameDeficits(r *Report) {
 	for i := range r.Findings {
 		f := &r.Findings[i]
-		if f.Check == CheckLostReservation && p.deficit[Ref{Scope: f.Scope.Reservation(), ID: f.Subject}] {
+		if f.Check == CheckLostReservation && p.deficit[reservation.Ref{Scope: f.Scope.Reservation(), ID: f.Subject}] {
 			f.Check, f.cause = CheckDeficit, "no_unit"
 			f.Message += ", and no unit is left for it"
 		}
@@ -370,12 +370,12 @@ func (p *repairer) cutOff() *Report {
 }
 
 // repairable returns the member of a finding, and whether this run can repair it.
-func (p *repairer) repairable(f Finding) (MemberQuery, bool) {
+func (p *repairer) repairable(f Finding) (stockcount.MemberQuery, bool) {
 	if f.Check == CheckStuckTransfer {
-		return MemberQuery{}, p.mover != nil
+		return stockcount.MemberQuery{}, p.mover != nil
 	}
 	if p.follows(f) {
-		return MemberQuery{}, true
+		return stockcount.MemberQuery{}, true
 	}
 	query, known := p.queries[keyOf(f)]
 	return query, known && (f.Check != CheckCancelledHoldsStock || p.options.Returner != nil)
@@ -424,7 +424,7 @@ func (p *repairer) notes(stage RepairStage, items []*item) []RepairNote {
 // the audit trail itself.
 type Returner interface {
 	// ReturnUnits returns the reason for each reservation that keeps its unit.
-	ReturnUnits(ctx context.Context, refs []Ref) (kept map[Ref]string)
+	ReturnUnits(ctx context.Context, refs []reservation.Ref) (kept map[reservation.Ref]string)
 }
 
 // returnUnits hands over all items at once, so that the grace is awaited only once.
@@ -432,7 +432,7 @@ func (p *repairer) returnUnits(ctx context.Context, items []*item) {
 	if len(items) == 0 || ctx.Err() != nil {
 		return
 	}
-	refs := make([]Ref, len(items))
+	refs := make([]reservation.Ref, len(items))
 	for k, i := range items {
 		refs[k] = i.query.Ref
 	}
@@ -487,7 +487,7 @@ func (p *repairer) markers(ctx context.Context, donor reservation.Scope) map[str
 
 // restoreOrders restores reservations. If a bucket has no unit left, it fetches units from other buckets and
 // tries again.
-func (p *repairer) restoreOrders(ctx context.Context, requests []RestoreRequest) []RestoreReply {
+func (p *repairer) restoreOrders(ctx context.Context, requests []reservation.RestoreRequest) []reservation.RestoreReply {
 	replies := p.mender.RestoreOrders(ctx, requests)
 	short := map[reservation.Scope][]int{}
 	for i, reply := range replies {
@@ -505,7 +505,7 @@ func (p *repairer) restoreOrders(ctx context.Context, requests []RestoreRequest)
 		if came == 0 {
 			continue
 		}
-		again := make([]RestoreRequest, len(at))
+		again := make([]reservation.RestoreRequest, len(at))
 		for k, i := range at {
 			again[k] = requests[i]
 		}

@@ -64,7 +64,7 @@ func (p *repairer) fillDeficit(ctx context.Context, scope reservation.Scope, uni
 
 // failAsDeficits records that no unit is left for the items' orders.
 func (p *repairer) failAsDeficits(ctx context.Context, items []*item) {
-	refs := make([]Ref, len(items))
+	refs := make([]reservation.Ref, len(items))
 	for k, i := range items {
 		refs[k] = i.query.Ref
 	}
@@ -77,13 +77,13 @@ func (p *repairer) failAsDeficits(ctx context.Context, items []*item) {
 }
 
 // noteDeficits has the orders that found no unit come first when one is freed. It returns what they can expect.
-func (p *repairer) noteDeficits(ctx context.Context, refs []Ref) string {
+func (p *repairer) noteDeficits(ctx context.Context, refs []reservation.Ref) string {
 	const again = "it is tried again in every pass"
 	notes, can := p.guard.(DeficitRecorder)
 	if !can || len(refs) == 0 {
 		return again
 	}
-	late := slices.DeleteFunc(slices.Clone(refs), func(ref Ref) bool { return !p.paidLate[ref] })
+	late := slices.DeleteFunc(slices.Clone(refs), func(ref reservation.Ref) bool { return !p.paidLate[ref] })
 	if payments, can := p.guard.(LatePayments); can && len(late) > 0 {
 		if err := payments.NoteLatePayments(ctx, late, p.options.Actor); err != nil {
 			return again + "; " + err.Error()

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/rules/taskkind"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -49,7 +50,7 @@ func traceless(f Finding) bool { return f.Check == CheckLostReservation && f.Lac
 
 // lostIn lists all traceless orders of a scope, also those beyond this run's limit of repairs. masking counts the other
 // findings that may each stand for a reserved unit which the count does not see, and so hide a unit that is lacking.
-func (p *repairer) lostIn(scope reservation.Scope, findings []*Finding) (lost []MemberQuery, masking int64) {
+func (p *repairer) lostIn(scope reservation.Scope, findings []*Finding) (lost []stockcount.MemberQuery, masking int64) {
 	for _, f := range findings {
 		_, active := f.Evidence.UnitDeducted()
 		switch traits := taskkind.Of(f.Check); {
@@ -66,9 +67,9 @@ func (p *repairer) lostIn(scope reservation.Scope, findings []*Finding) (lost []
 
 // inOrderOfNeed returns those that are still lost: first the orders whose unit was returned, then the others by id, so
 // that every run picks the same.
-func (p *repairer) inOrderOfNeed(ctx context.Context, lost []MemberQuery) []Ref {
-	slices.SortFunc(lost, func(a, b MemberQuery) int { return cmp.Compare(a.ID, b.ID) })
-	var returned, others []Ref
+func (p *repairer) inOrderOfNeed(ctx context.Context, lost []stockcount.MemberQuery) []reservation.Ref {
+	slices.SortFunc(lost, func(a, b stockcount.MemberQuery) int { return cmp.Compare(a.ID, b.ID) })
+	var returned, others []reservation.Ref
 	for page := range slices.Chunk(lost, p.batch) {
 		for k, v := range p.members.read(ctx, page) {
 			switch result, _ := reservation.ParseRequestResult(v.state.Request); {

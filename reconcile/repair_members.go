@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/rules/purchase"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -33,8 +34,8 @@ func (p *repairer) attempt(ctx context.Context, items []*item) {
 	})
 }
 
-func queriesOf(items []*item) []MemberQuery {
-	queries := make([]MemberQuery, len(items))
+func queriesOf(items []*item) []stockcount.MemberQuery {
+	queries := make([]stockcount.MemberQuery, len(items))
 	for i, it := range items {
 		queries[i] = it.query
 	}
@@ -197,9 +198,9 @@ func (p *repairer) mayRestore(ctx context.Context, items []*item) (chosen []*ite
 
 // restore rebuilds the lost reservations that [repairer.mayRestore] has chosen.
 func (p *repairer) restore(ctx context.Context, items []*item) {
-	requests := make([]RestoreRequest, len(items))
+	requests := make([]reservation.RestoreRequest, len(items))
 	for k, i := range items {
-		requests[k] = RestoreRequest{Ref: i.query.Ref, Order: purchase.Of(i.before.record), Counted: p.stillCounted[i.query.Ref]}
+		requests[k] = reservation.RestoreRequest{Ref: i.query.Ref, Order: purchase.Of(i.before.record), Counted: p.stillCounted[i.query.Ref]}
 	}
 	var deficits []*item
 	for k, reply := range p.restoreOrders(ctx, requests) {
@@ -219,13 +220,13 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 }
 
 // afterRelease returns the guard's AfterRelease for one page of restores, with one query per bucket if possible.
-func (p *repairer) afterRelease(ctx context.Context) func(Ref) (bool, error) {
+func (p *repairer) afterRelease(ctx context.Context) func(reservation.Ref) (bool, error) {
 	guard, can := p.guard.(worker.RecoveryGuard)
 	if !can {
-		return func(ref Ref) (bool, error) { return p.guard.AfterRelease(ctx, ref) }
+		return func(ref reservation.Ref) (bool, error) { return p.guard.AfterRelease(ctx, ref) }
 	}
 	byBucket := map[reservation.Scope]func(id string) bool{}
-	return func(ref Ref) (bool, error) {
+	return func(ref reservation.Ref) (bool, error) {
 		if byBucket[ref.Scope] == nil {
 			concerns, err := guard.AfterReleaseIn(ctx, ref.Scope)
 			if err != nil {
@@ -240,7 +241,7 @@ func (p *repairer) afterRelease(ctx context.Context) func(Ref) (bool, error) {
 // mark sets user keys. A user key of another reservation is replaced only if this one outranks it.
 func (p *repairer) mark(ctx context.Context, items []*item) {
 	var chosen []*item
-	var requests []MarkRequest
+	var requests []reservation.MarkRequest
 	for _, i := range items {
 		s := i.before.state
 		if s.Marker != "" && !p.outranks(ctx, i) {
@@ -248,7 +249,7 @@ func (p *repairer) mark(ctx context.Context, items []*item) {
 			continue
 		}
 		chosen = append(chosen, i)
-		requests = append(requests, MarkRequest{Ref: i.query.Ref, UserID: s.Reservation.UserID, Seen: s.Marker})
+		requests = append(requests, reservation.MarkRequest{Ref: i.query.Ref, UserID: s.Reservation.UserID, Seen: s.Marker})
 	}
 	if len(requests) == 0 {
 		return
@@ -276,7 +277,7 @@ func (p *repairer) outranks(ctx context.Context, i *item) bool {
 	if reservation.ValidateID(userKey) != nil {
 		return false
 	}
-	other := p.members.read(ctx, []MemberQuery{{Ref: Ref{Scope: i.query.Scope, ID: userKey}, UserID: own.state.Reservation.UserID}})[0]
+	other := p.members.read(ctx, []stockcount.MemberQuery{{Ref: reservation.Ref{Scope: i.query.Scope, ID: userKey}, UserID: own.state.Reservation.UserID}})[0]
 	if other.err != nil {
 		return false
 	}

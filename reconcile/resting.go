@@ -4,6 +4,9 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/seckill/reconciler/reconcile/stockcount"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // RestFor is how long after its end a sale begins to rest, and how long it then goes without a reconciliation. Only a
@@ -12,8 +15,8 @@ const RestFor = time.Hour
 
 // standstill is what a scope showed when it was last found consistent.
 type standstill struct {
-	bucket Bucket
-	stock  Stock
+	bucket reservation.Bucket
+	stock  stockcount.Stock
 	state  string
 }
 
@@ -56,7 +59,7 @@ func (r *run) noteStandstills(next map[skuName]turn) {
 	}
 }
 
-func (r *run) latestOf(sku SKU) (scopes []*scopeReading) {
+func (r *run) latestOf(sku stockcount.SKU) (scopes []*scopeReading) {
 	for _, v := range sku.Versions {
 		for _, b := range v.Buckets {
 			if s := r.latest[sku.Scope(v, b)]; s != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -85,7 +86,7 @@ func rowOf(s *scopeReading, movedBetween bool) ScopeReport {
 }
 
 func present(n int64) *int64 {
-	if n == Missing {
+	if n == stockcount.Missing {
 		return nil
 	}
 	return &n
@@ -142,8 +143,8 @@ func (r *run) whyNoRowCompared() string {
 
 // needsStockView is false for the checks that the ledger can make from orders alone.
 func (r *run) needsStockView(c Check) bool {
-	rolled := slices.ContainsFunc(r.skus, func(sku SKU) bool {
-		return slices.ContainsFunc(sku.Versions, func(v Version) bool { return v.Kept != nil })
+	rolled := slices.ContainsFunc(r.skus, func(sku stockcount.SKU) bool {
+		return slices.ContainsFunc(sku.Versions, func(v stockcount.Version) bool { return v.Kept != nil })
 	})
 	return c.needs.sold && c.ID != CheckOversold && c.ID != CheckCancelledHoldsStock && (c.ID != CheckOffersTooMany || !rolled)
 }

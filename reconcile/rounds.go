@@ -16,7 +16,7 @@ type run struct {
 	source  *Reconciler
 	reader  *reader
 	checks  []Check
-	skus    []SKU // as the last round read them
+	skus    []stockcount.SKU // as the last round read them
 	options Options
 	report  *Report
 	round   int
@@ -141,14 +141,14 @@ func (r *run) readAll(ctx context.Context, readings []*skuReading) error {
 
 // wantsUnregistered reports whether this round searches the SKU for unregistered versions. It does until a search succeeds, and
 // while a contradiction is unsettled.
-func (r *run) wantsUnregistered(sku SKU) bool {
+func (r *run) wantsUnregistered(sku stockcount.SKU) bool {
 	_, searched := r.report.unregistered[nameOf(sku)]
 	return r.reader.needs.allOrders && (r.round == 1 || r.retrySKU[nameOf(sku)] || !searched)
 }
 
 // prepare makes the readings of a round: in the first all scopes, later those
 // that are to be read again.
-func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
+func (r *run) prepare(skus []stockcount.SKU) (readings []*skuReading, asked int) {
 	live := map[reservation.Scope]bool{}
 	for _, sku := range skus {
 		k := &skuReading{SKUReading: stockcount.NewReading(sku), wantsUnregistered: r.wantsUnregistered(sku), returns: r.options.Returns, repairs: r.options.Repair != nil}
@@ -182,7 +182,7 @@ func (r *run) prepare(skus []SKU) (readings []*skuReading, asked int) {
 }
 
 // prepareVersion makes readings for a version's live buckets, and marks those that this round reads.
-func (r *run) prepareVersion(sku SKU, v Version) []*scopeReading {
+func (r *run) prepareVersion(sku stockcount.SKU, v stockcount.Version) []*scopeReading {
 	var all []*scopeReading
 	work := false
 	for _, b := range v.Buckets {
@@ -208,11 +208,11 @@ func (r *run) prepareVersion(sku SKU, v Version) []*scopeReading {
 }
 
 // needsAllBuckets reports whether the version's allocation is still unchecked or in doubt.
-func (r *run) needsAllBuckets(sku SKU, v Version) bool {
+func (r *run) needsAllBuckets(sku stockcount.SKU, v stockcount.Version) bool {
 	if !r.reader.needs.siblings {
 		return false
 	}
-	return !r.summed[sku.Scope(v, Bucket{})] || slices.ContainsFunc(v.Buckets, func(b Bucket) bool {
+	return !r.summed[sku.Scope(v, reservation.Bucket{})] || slices.ContainsFunc(v.Buckets, func(b reservation.Bucket) bool {
 		return r.open[checkIn{CheckAllocationMismatch, sku.Scope(v, b)}] != nil
 	})
 }
@@ -242,7 +242,7 @@ func (r *run) keep(k *skuReading) {
 	}
 	for _, v := range k.SKU.Versions {
 		if _, err := k.initialOfAll(v); err == nil {
-			r.summed[k.SKU.Scope(v, Bucket{})] = true
+			r.summed[k.SKU.Scope(v, reservation.Bucket{})] = true
 		}
 	}
 }

@@ -210,7 +210,7 @@ func (s *sale) reconciler() *reconcile.Reconciler {
 		Guard: servicetest.New(s.t, s.stocks, s.orders).Guard, Trail: s.orders, Nodes: s.nodes,
 		Transfers: &transfer.Reader{Journal: s.orders, Stocks: s.stocks},
 	}
-	r.Mover = s.filler(r)
+	r.Mover = s.filler(r.Counter())
 	return r
 }
 

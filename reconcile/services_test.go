@@ -193,16 +193,16 @@ func TestFilters(t *testing.T) {
 	s.leak(s.scopes[0], 1)
 	bucket := func(n int64) *int64 { return &n }
 	for name, c := range map[string]struct {
-		f    reconcile.Filter
+		f    reservation.Selection
 		want []string
 	}{
-		"bucket with the fault":    {reconcile.Filter{Bucket: bucket(0)}, []string{"drift", "count_drift 0", "b0 +1"}},
-		"bucket without it":        {reconcile.Filter{Bucket: bucket(1)}, []string{"consistent", "b1 +0"}},
-		"activity and SKU":         {reconcile.Filter{ActivityID: s.scopes[0].ActivityID, SKUID: "sku"}, []string{"drift", "count_drift 0", "b0 +1", "b1 +0"}},
-		"version":                  {reconcile.Filter{Version: bucket(1)}, []string{"drift", "count_drift 0", "b0 +1", "b1 +0"}},
-		"everything":               {reconcile.Filter{}, []string{"drift", "count_drift 0", "b0 +1", "b1 +0"}},
-		"everything, one check":    {reconcile.Filter{}, []string{"consistent", "b0 ?", "b1 ?"}},
-		"a check of orders, alone": {reconcile.Filter{}, []string{"consistent", "b0 ?", "b1 ?"}},
+		"bucket with the fault":    {reservation.Selection{Bucket: bucket(0)}, []string{"drift", "count_drift 0", "b0 +1"}},
+		"bucket without it":        {reservation.Selection{Bucket: bucket(1)}, []string{"consistent", "b1 +0"}},
+		"activity and SKU":         {reservation.Selection{ActivityID: s.scopes[0].ActivityID, SKUID: "sku"}, []string{"drift", "count_drift 0", "b0 +1", "b1 +0"}},
+		"version":                  {reservation.Selection{Version: bucket(1)}, []string{"drift", "count_drift 0", "b0 +1", "b1 +0"}},
+		"everything":               {reservation.Selection{}, []string{"drift", "count_drift 0", "b0 +1", "b1 +0"}},
+		"everything, one check":    {reservation.Selection{}, []string{"consistent", "b0 ?", "b1 ?"}},
+		"a check of orders, alone": {reservation.Selection{}, []string{"consistent", "b0 ?", "b1 ?"}},
 	} {
 		o := s.options()
 		o.Filter = c.f

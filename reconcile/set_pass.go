@@ -26,7 +26,7 @@ const (
 
 // origin identifies what is read again: a reservation or, without a reservation id, a request result.
 type origin struct {
-	Ref
+	reservation.Ref
 	shard     int
 	requestID string
 }
@@ -35,7 +35,7 @@ type aspect struct{ check, subject string }
 
 // suspects are the open contradictions of one origin.
 type suspects struct {
-	query  MemberQuery
+	query  stockcount.MemberQuery
 	result RequestResult
 	open   map[aspect]*streak
 }
@@ -44,7 +44,7 @@ func (s *suspects) origin() origin {
 	if s.query.ID != "" {
 		return origin{Ref: s.query.Ref}
 	}
-	return origin{Ref: Ref{Scope: s.result.Scope}, shard: s.result.Shard, requestID: s.result.RequestID}
+	return origin{Ref: reservation.Ref{Scope: s.result.Scope}, shard: s.result.Shard, requestID: s.result.RequestID}
 }
 
 // settled reports whether another round could change nothing.
@@ -72,7 +72,7 @@ type setPass struct {
 	mu       sync.Mutex // lanes hold it to change the targets and what follows
 	accepted acceptances
 	archived map[reservation.Scope]int64     // orders of closed buckets that are gone, and whose units are reserved
-	paidLate map[Ref]bool                    // late payments that were without a unit in any round
+	paidLate map[reservation.Ref]bool        // late payments that were without a unit in any round
 	stranded map[reservation.VersionID]int64 // of rolled versions: units that cancelled orders may hold, and no suspect has yet
 	fills    map[reservation.VersionID]int   // suspects whose empty order number may be filled in
 	suspects map[origin]*suspects
@@ -89,7 +89,7 @@ func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeRea
 		source: source, options: o, selection: o.selection(checks), checks: map[string]Check{}, counter: source.counter(),
 		limiter: rate.NewLimiter(rate.Inf, 0), targets: map[reservation.Scope]*scopeReading{}, suspects: map[origin]*suspects{},
 		kept: map[checkIn]int{}, beyond: map[checkIn]int{}, walked: newWalked(o.CheckpointEvery), cut: map[skuName]bool{},
-		archived: map[reservation.Scope]int64{}, paidLate: map[Ref]bool{}, stranded: map[reservation.VersionID]int64{},
+		archived: map[reservation.Scope]int64{}, paidLate: map[reservation.Ref]bool{}, stranded: map[reservation.VersionID]int64{},
 		fills: map[reservation.VersionID]int{},
 	}
 	p.members = memberReader{redis: source.Members, claims: source.Claims, scopes: p.targets}
@@ -120,7 +120,7 @@ func newSetPass(source *Reconciler, checks []Check, o Options, scopes []scopeRea
 }
 
 // compare makes the walk and the rounds. It fails only if the run is stopped.
-func (p *setPass) compare(ctx context.Context, skus []SKU) error {
+func (p *setPass) compare(ctx context.Context, skus []stockcount.SKU) error {
 	if len(p.targets) == 0 {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (p *setPass) compare(ctx context.Context, skus []SKU) error {
 }
 
 // read calls found for each member that could be read. The others make their scopes incomplete.
-func (p *setPass) read(ctx context.Context, queries []MemberQuery, views iter.Seq2[int, view], found func(MemberQuery, []contradiction)) error {
+func (p *setPass) read(ctx context.Context, queries []stockcount.MemberQuery, views iter.Seq2[int, view], found func(stockcount.MemberQuery, []contradiction)) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, v := range views {
@@ -301,7 +301,7 @@ func (p *setPass) settleTime() time.Duration {
 
 // rereadSuspects reads what is suspicious, and nothing else, from both sides again.
 func (p *setPass) rereadSuspects(ctx context.Context) error {
-	var queries []MemberQuery
+	var queries []stockcount.MemberQuery
 	var results []RequestResult
 	for at, s := range p.suspects {
 		switch {
@@ -314,7 +314,7 @@ func (p *setPass) rereadSuspects(ctx context.Context) error {
 	}
 	for page := range slices.Chunk(queries, p.options.Batch) {
 		views := p.members.views(ctx, page, nil)
-		if err := p.read(ctx, page, views, func(q MemberQuery, found []contradiction) { p.updateStreaks(origin{Ref: q.Ref}, found) }); err != nil {
+		if err := p.read(ctx, page, views, func(q stockcount.MemberQuery, found []contradiction) { p.updateStreaks(origin{Ref: q.Ref}, found) }); err != nil {
 			return err
 		}
 	}
@@ -377,8 +377,8 @@ func (p *setPass) updateStreaks(at origin, found []contradiction) {
 
 // conclude adds the findings, and what could not be settled, to the report. It returns how to read the member of
 // each finding again.
-func (p *setPass) conclude(report *Report) map[findingKey]MemberQuery {
-	queries := map[findingKey]MemberQuery{}
+func (p *setPass) conclude(report *Report) map[findingKey]stockcount.MemberQuery {
+	queries := map[findingKey]stockcount.MemberQuery{}
 	for _, c := range p.noTTL {
 		report.Findings = append(report.Findings, newStreak(c).finding())
 	}

@@ -61,7 +61,7 @@ func (p *setPass) newGroup(skus []*skuWalk) *groupPass {
 
 // walk reads the SKUs in groups that share their round trips. Small groups run in lanes. A group with a large scope
 // runs alone, because that scope is itself read in lanes.
-func (p *setPass) walk(ctx context.Context, all []SKU) error {
+func (p *setPass) walk(ctx context.Context, all []stockcount.SKU) error {
 	skus := p.skusToWalk(all)
 	if p.options.limited(ctx) {
 		return p.walkInTime(ctx, skus)
@@ -109,7 +109,7 @@ func (p *setPass) walkInTime(ctx context.Context, skus []*skuWalk) error {
 
 func (p *setPass) hasLargeScope(w *skuWalk) bool { return slices.ContainsFunc(w.scopes, p.large) }
 
-func (p *setPass) skusToWalk(all []SKU) (walks []*skuWalk) {
+func (p *setPass) skusToWalk(all []stockcount.SKU) (walks []*skuWalk) {
 	for _, sku := range all {
 		var scopes []reservation.Scope
 		for _, v := range sku.Versions {
@@ -176,9 +176,9 @@ func (p *groupPass) walkGroup(ctx context.Context) error {
 // restartOnOtherServers resets the progress of scopes that have changed servers. A failover may have lost data
 // that was already compared.
 func (p *groupPass) restartOnOtherServers(ctx context.Context) {
-	requests := make([]PageRequest, len(p.scopes))
+	requests := make([]stockcount.PageRequest, len(p.scopes))
 	for i, s := range p.scopes {
-		requests[i] = PageRequest{Scope: s, Limit: 1}
+		requests[i] = stockcount.PageRequest{Scope: s, Limit: 1}
 	}
 	replies := p.source.Members.IndexPages(ctx, reservation.ReservationExpiry, requests)
 	p.mu.Lock()
@@ -230,12 +230,12 @@ func (p *groupPass) walkIndex(ctx context.Context, index reservation.Index, scop
 	scopes = slices.DeleteFunc(slices.Clone(scopes), func(s reservation.Scope) bool {
 		return p.targets[s].Failed() || slices.Contains(p.at[s].Indexes, index)
 	})
-	requests := make([]PageRequest, len(scopes))
+	requests := make([]stockcount.PageRequest, len(scopes))
 	for i, s := range scopes {
 		requests[i].Scope = s
 	}
 	for len(requests) > 0 {
-		var queries []MemberQuery
+		var queries []stockcount.MemberQuery
 		queries, requests = p.indexPage(ctx, index, requests)
 		if err := p.check(ctx, p.unnamed(ctx, queries), nil); err != nil {
 			return err
@@ -255,7 +255,7 @@ func (p *groupPass) walkIndex(ctx context.Context, index reservation.Index, scop
 }
 
 // indexPage shares one page among the requests, and returns its members and the requests that follow.
-func (p *setPass) indexPage(ctx context.Context, index reservation.Index, requests []PageRequest) (queries []MemberQuery, next []PageRequest) {
+func (p *setPass) indexPage(ctx context.Context, index reservation.Index, requests []stockcount.PageRequest) (queries []stockcount.MemberQuery, next []stockcount.PageRequest) {
 	for i := range requests {
 		requests[i].Limit = max(p.options.Batch/len(requests), 1)
 	}
@@ -266,10 +266,10 @@ func (p *setPass) indexPage(ctx context.Context, index reservation.Index, reques
 			continue
 		}
 		for _, id := range reply.IDs {
-			queries = append(queries, MemberQuery{Ref: Ref{Scope: s, ID: id}})
+			queries = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: s, ID: id}})
 		}
 		if !reply.Cursor.End {
-			next = append(next, PageRequest{Scope: s, Cursor: reply.Cursor})
+			next = append(next, stockcount.PageRequest{Scope: s, Cursor: reply.Cursor})
 		}
 	}
 	return queries, next
@@ -278,7 +278,7 @@ func (p *setPass) indexPage(ctx context.Context, index reservation.Index, reques
 // unnamed drops the members that their own request result names, since the walk over the request shards compares
 // them. If a result disappears in between, the next pass finds that. Where that walk went ahead of the orders,
 // only the members that it has met are dropped.
-func (p *groupPass) unnamed(ctx context.Context, queries []MemberQuery) (rest []MemberQuery) {
+func (p *groupPass) unnamed(ctx context.Context, queries []stockcount.MemberQuery) (rest []stockcount.MemberQuery) {
 	for page := range slices.Chunk(queries, p.options.Batch) {
 		named := len(page)
 		page = slices.DeleteFunc(slices.Clone(page), p.met.has)
@@ -294,14 +294,14 @@ func (p *groupPass) unnamed(ctx context.Context, queries []MemberQuery) (rest []
 }
 
 // check reads members on both sides and notes what contradicts. results are nil, or those of [ScannedMembers].
-func (p *setPass) check(ctx context.Context, queries []MemberQuery, results []string) error {
+func (p *setPass) check(ctx context.Context, queries []stockcount.MemberQuery, results []string) error {
 	for page := range slices.Chunk(queries, p.options.Batch) {
 		if p.throttle(ctx, len(page)); cancelled(ctx) {
 			break
 		}
 		n := min(len(page), len(results))
 		views := p.members.sparingOthers().views(ctx, page, results[:n])
-		if err := p.read(ctx, page, views, func(q MemberQuery, found []contradiction) { p.note(found, suspects{query: q}) }); err != nil {
+		if err := p.read(ctx, page, views, func(q stockcount.MemberQuery, found []contradiction) { p.note(found, suspects{query: q}) }); err != nil {
 			return err
 		}
 		results = results[n:]
@@ -348,13 +348,13 @@ type metMembers struct {
 	hashes []uint64 // sorted before has is called
 }
 
-func (m *metMembers) add(q MemberQuery) {
+func (m *metMembers) add(q stockcount.MemberQuery) {
 	if m != nil && len(m.hashes) < maxMet {
 		m.hashes = append(m.hashes, maphash.Comparable(m.seed, q.Ref))
 	}
 }
 
-func (m *metMembers) has(q MemberQuery) (found bool) {
+func (m *metMembers) has(q stockcount.MemberQuery) (found bool) {
 	if m != nil {
 		_, found = slices.BinarySearch(m.hashes, maphash.Comparable(m.seed, q.Ref))
 	}

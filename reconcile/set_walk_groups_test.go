@@ -39,14 +39,14 @@ func (p *poisoned) Records(ctx context.Context, ids []string) (map[string]reserv
 	return p.Store.Records(ctx, ids)
 }
 
-func (p *poisoned) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]reconcile.Order, error) {
+func (p *poisoned) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]stockcount.Order, error) {
 	if skuID == p.sku {
 		return nil, errPoisoned
 	}
 	return p.Store.OrderRows(ctx, activityID, skuID, after, limit)
 }
 
-func (p *poisoned) OrderRowsOfAll(ctx context.Context, requests []stockcount.OrderPageRequest) ([][]reconcile.Order, error) {
+func (p *poisoned) OrderRowsOfAll(ctx context.Context, requests []stockcount.OrderPageRequest) ([][]stockcount.Order, error) {
 	p.mu.Lock()
 	p.shared = max(p.shared, len(requests))
 	p.mu.Unlock()

@@ -68,12 +68,12 @@ func (p *groupPass) checkOrders(ctx context.Context, pages []orderPage) (unfinis
 	ids := p.idsToCompare(ctx, pages)
 	records, readErrs := recordsOf(ctx, p.source.Claims, ids)
 
-	var queries []MemberQuery
+	var queries []stockcount.MemberQuery
 	var readable []orderPage
 	for _, page := range pages {
 		name := nameOf(page.walk.SKU)
 
-		var ofPage []MemberQuery
+		var ofPage []stockcount.MemberQuery
 		err := cmp.Or(page.err, readErrs[name])
 		if err == nil {
 			ofPage, err = p.orderQueries(ctx, page.walk.SKUReading, ids[name], records)
@@ -144,7 +144,7 @@ type orderPage struct {
 	walk *skuWalk
 
 	// A source that implements [OrderRows] fills rows. Any other provides only the reservation ids.
-	rows []Order
+	rows []stockcount.Order
 	ids  []string
 
 	lastID string // the next page begins after this reservation id
@@ -239,7 +239,7 @@ func (p *setPass) orderPage(ctx context.Context, w *skuWalk, r stockcount.OrderP
 // that the walk over the request results compares. To tell that, it needs an order's bucket, user and request id.
 func (p *groupPass) idsToCompare(ctx context.Context, pages []orderPage) map[skuName][]string {
 	ids := map[skuName][]string{}
-	var skippable []MemberQuery
+	var skippable []stockcount.MemberQuery
 
 	for _, page := range pages {
 		name := nameOf(page.walk.SKU)
@@ -256,7 +256,7 @@ func (p *groupPass) idsToCompare(ctx context.Context, pages []orderPage) map[sku
 			if bucket == nil || mayHaveUnseenOrders {
 				ids[name] = append(ids[name], o.ReservationID)
 			} else {
-				skippable = append(skippable, MemberQuery{Ref: Ref{Scope: bucket.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
+				skippable = append(skippable, stockcount.MemberQuery{Ref: reservation.Ref{Scope: bucket.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
 			}
 		}
 	}
@@ -277,13 +277,13 @@ func (p *groupPass) idsToCompare(ctx context.Context, pages []orderPage) map[sku
 
 // orderQueries finds the bucket of each order, and returns a Redis lookup for those in buckets that this pass compares.
 // An order whose version cannot be determined is "unplaced": it is recorded in every bucket that it may belong to.
-func (p *setPass) orderQueries(ctx context.Context, reading *stockcount.SKUReading, ids []string, records map[string]reservation.Record) ([]MemberQuery, error) {
+func (p *setPass) orderQueries(ctx context.Context, reading *stockcount.SKUReading, ids []string, records map[string]reservation.Record) ([]stockcount.MemberQuery, error) {
 	orders := recordedOrders(reading.SKU, ids, records)
 	if err := p.counter.FindVersions(ctx, reading, orders); err != nil {
 		return nil, err
 	}
 
-	var queries []MemberQuery
+	var queries []stockcount.MemberQuery
 	for _, o := range orders {
 		bucket, versionKnown := reading.OwnerOf(o)
 
@@ -296,7 +296,7 @@ func (p *setPass) orderQueries(ctx context.Context, reading *stockcount.SKUReadi
 		if bucket != nil {
 			// Redis knows the buyer who reserved, even if the shop has since given the order to another user.
 			buyer := purchase.Of(records[o.ReservationID]).UserID
-			queries = append(queries, MemberQuery{Ref: Ref{Scope: bucket.Scope, ID: o.ReservationID}, UserID: buyer, RequestID: o.RequestID})
+			queries = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: bucket.Scope, ID: o.ReservationID}, UserID: buyer, RequestID: o.RequestID})
 		}
 	}
 
@@ -304,14 +304,14 @@ func (p *setPass) orderQueries(ctx context.Context, reading *stockcount.SKUReadi
 }
 
 // recordedOrders returns the reservations' orders for this SKU, with what their claims say about the version.
-func recordedOrders(sku SKU, ids []string, records map[string]reservation.Record) (orders []Order) {
+func recordedOrders(sku stockcount.SKU, ids []string, records map[string]reservation.Record) (orders []stockcount.Order) {
 	for _, id := range ids {
 		for _, o := range records[id].Orders {
 			if o.ActivityID != sku.ActivityID || o.SKUID != sku.SKUID {
 				continue
 			}
 
-			order := Order{ReservationID: id, RequestID: o.RequestID, UserID: o.UserID, Bucket: o.Bucket, Version: o.Version}
+			order := stockcount.Order{ReservationID: id, RequestID: o.RequestID, UserID: o.UserID, Bucket: o.Bucket, Version: o.Version}
 			if claim := records[id].Claim; claim != nil {
 				order.Version = orderVersion(o, *claim)
 				order.ClaimedAt = claim.ClaimedAt
@@ -342,7 +342,7 @@ func (p *setPass) unplacedIn(s reservation.Scope) *stockcount.Unplaced {
 }
 
 // failSKU marks all compared buckets of the SKU as unreadable, so that the report cannot call them consistent.
-func (p *setPass) failSKU(sku SKU, err error) {
+func (p *setPass) failSKU(sku stockcount.SKU, err error) {
 	for s, reading := range p.targets {
 		if s.ActivityID == sku.ActivityID && s.SKUID == sku.SKUID {
 			reading.Fail(stockcount.SourceOf(err), err.Error())

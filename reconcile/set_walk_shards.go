@@ -188,8 +188,8 @@ func (p *groupPass) walkInLanes(ctx context.Context, s reservation.Scope, first 
 // shardPage is what one round trip read of some request shards.
 type shardPage struct {
 	results  int
-	accepted []MemberQuery // the reservations that they name
-	values   []string      // the result of each; "" if it is in the wrong shard
+	accepted []stockcount.MemberQuery // the reservations that they name
+	values   []string                 // the result of each; "" if it is in the wrong shard
 }
 
 // shardPages reads shards to their ends, or until the run is stopped.
@@ -221,7 +221,7 @@ func (p *groupPass) shardPage(ctx context.Context, requests []ShardRequest) (pag
 			p.note(judgeResult(r), suspects{result: r})
 			// A malformed result may still name a reservation to compare.
 			if result, _ := reservation.ParseRequestResult(r.Value); result.Accepted() {
-				q := MemberQuery{Ref: Ref{Scope: s, ID: result.ReservationID}, UserID: result.UserID, RequestID: r.RequestID}
+				q := stockcount.MemberQuery{Ref: reservation.Ref{Scope: s, ID: result.ReservationID}, UserID: result.UserID, RequestID: r.RequestID}
 				value := ""
 				if reservation.RequestShard(r.RequestID) == r.Shard {
 					value = r.Value

@@ -99,9 +99,9 @@ func TestLeftoverInOneIndexOfAFinishedSale(t *testing.T) {
 	bookings := s.reserve(40)
 	s.order(bookings...)
 	s.finish(bookings...)
-	var queries []reconcile.MemberQuery
+	var queries []stockcount.MemberQuery
 	for _, b := range bookings {
-		queries = append(queries, reconcile.MemberQuery{Ref: reconcile.Ref{Scope: b.scope, ID: b.id}})
+		queries = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: b.scope, ID: b.id}})
 	}
 	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
 		s.do("zadd", s.scopes[0].IndexKey(index), 1, bookings[0].id)

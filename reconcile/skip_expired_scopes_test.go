@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -20,15 +21,15 @@ type clocked struct {
 	down        bool
 }
 
-func (c *clocked) Stocks(ctx context.Context, scopes []reservation.Scope) []StockReply {
-	replies := make([]StockReply, len(scopes))
+func (c *clocked) Stocks(ctx context.Context, scopes []reservation.Scope) []stockcount.StockReply {
+	replies := make([]stockcount.StockReply, len(scopes))
 	for i, s := range scopes {
 		switch {
 		case c.down:
 			replies[i].Err = errors.New("connection refused")
 			continue
 		case c.stock[s] == nil:
-			replies[i].Stock = Stock{Initial: Missing, Available: Missing, Reserved: Missing, ReleasedTotal: Missing}
+			replies[i].Stock = stockcount.Stock{Initial: stockcount.Missing, Available: stockcount.Missing, Reserved: stockcount.Missing, ReleasedTotal: stockcount.Missing}
 		default:
 			replies[i] = c.world.Stocks(ctx, []reservation.Scope{s})[0]
 			replies[i].RetentionMS, replies[i].State = c.retentionMS, "ACTIVE"
@@ -38,8 +39,8 @@ func (c *clocked) Stocks(ctx context.Context, scopes []reservation.Scope) []Stoc
 	return replies
 }
 
-func (c *clocked) MissingFields(_ context.Context, scopes []reservation.Scope) []FieldsReply {
-	replies := make([]FieldsReply, len(scopes))
+func (c *clocked) MissingFields(_ context.Context, scopes []reservation.Scope) []stockcount.FieldsReply {
+	replies := make([]stockcount.FieldsReply, len(scopes))
 	for i, s := range scopes {
 		if c.stock[s] == nil {
 			replies[i].Missing = []string{"meta", "stock"}
@@ -104,7 +105,7 @@ func TestScopesThatPostgresCallsOver(t *testing.T) {
 			if r.Disproves(CheckCountDrift, w.scope(0)) != (c.verdict == VerdictDrift) {
 				t.Errorf("it disproves a count drift: %t", r.Disproves(CheckCountDrift, w.scope(0)))
 			}
-			_, err = w.run(t, Options{Filter: Filter{ActivityID: "act"}})
+			_, err = w.run(t, Options{Filter: reservation.Selection{ActivityID: "act"}})
 			if errors.Is(err, ErrNoScope) != c.notMade {
 				t.Errorf("of that activity alone: %v", err)
 			}
@@ -117,11 +118,11 @@ func TestVersionPastItsRetention(t *testing.T) {
 	t.Parallel()
 	w := &clocked{world: newWorld(1, 1, 100), nowMS: 2_000_000, retentionMS: 9_000_000}
 	w.sku.Versions[0].Buckets[0].State = "ACTIVE"
-	w.sku.Versions = append(w.sku.Versions, Version{
-		Number: 2, Allocated: 50, Count: 1, Buckets: []Bucket{{ID: 0, Initial: 50, Confirmed: true, Expired: true, RetentionMS: 1_000_000}},
+	w.sku.Versions = append(w.sku.Versions, stockcount.Version{
+		Number: 2, Allocated: 50, Count: 1, Buckets: []reservation.Bucket{{ID: 0, Initial: 50, Confirmed: true, Expired: true, RetentionMS: 1_000_000}},
 	})
-	w.all["old"] = &booking{ordered: true, order: Order{
-		ReservationID: "old", ActivityID: "act", SKUID: "sku", Version: 2, UserID: "u", Status: OrderActive,
+	w.all["old"] = &booking{ordered: true, order: stockcount.Order{
+		ReservationID: "old", ActivityID: "act", SKUID: "sku", Version: 2, UserID: "u", Status: stockcount.OrderActive,
 	}}
 	r, err := w.run(t, Options{})
 	if err != nil {

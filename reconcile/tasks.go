@@ -11,9 +11,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// taskRestoreImpossible is the task for a lost reservation whose order names no user or request.
-const taskRestoreImpossible = reservation.TaskRestoreImpossible
-
 // Tasks returns the tasks for findings that need an operator, one for each kind, scope and cause. Workers use the
 // same kinds and causes, so both report one task. A deficit is included only if overdue says so; overdue may
 // be nil.
@@ -99,7 +96,7 @@ func (f *Finding) task() (id, cause string, asks bool) {
 	}
 	switch f.Check {
 	case CheckLostReservation:
-		return taskRestoreImpossible, "order_names_nobody", true
+		return reservation.TaskRestoreImpossible, "order_names_nobody", true
 	case CheckConfigMissing: // as the workers call it
 		return f.Check, reservation.CauseRedisLostIt, true
 	case CheckOrderWithoutClaim:
@@ -274,10 +271,6 @@ func (r *Report) explain(scope Scope) (e explanation) {
 	return e
 }
 
-// TaskOrderWithoutVersion asks an operator for the version of orders. Neither they nor their claims name it, and
-// Redis has lost their reservations.
-const TaskOrderWithoutVersion = reservation.TaskOrderWithoutVersion
-
 // addUnplaced reports the orders of an unknown version that the count or the walk has found.
 func (r *run) addUnplaced(s *scopeReading) {
 	u := s.Unplaced
@@ -291,11 +284,11 @@ func (r *run) addUnplaced(s *scopeReading) {
 	r.report.Incomplete = append(r.report.Incomplete, Incomplete{
 		Source: SourcePostgres, Scope: &name, ofUnplaced: true,
 		Reason: fmt.Sprintf("%d orders name no activity_version, such as that of reservation %s, and Redis does not show of which version they are. "+
-			"If they are of this one, their units may be sold twice: name their version with `reconciler scope place-orders` (task %s)", u.Orders, u.Example, TaskOrderWithoutVersion),
+			"If they are of this one, their units may be sold twice: name their version with `reconciler scope place-orders` (task %s)", u.Orders, u.Example, reservation.TaskOrderWithoutVersion),
 	})
 	if u.InTask > 0 {
 		r.report.unplaced = append(r.report.unplaced, reservation.TaskReport{
-			Kind: TaskOrderWithoutVersion, Scope: s.Scope.Tag(), Cause: "reservation_lost", Count: u.InTask, Sample: slices.Clone(u.Sample),
+			Kind: reservation.TaskOrderWithoutVersion, Scope: s.Scope.Tag(), Cause: "reservation_lost", Count: u.InTask, Sample: slices.Clone(u.Sample),
 		})
 	}
 }

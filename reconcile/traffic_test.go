@@ -199,11 +199,11 @@ func (s *sale) underTraffic() {
 type settling struct {
 	reconcile.Members
 	traffic *traffic
-	met     map[reconcile.Ref]bool // since the last turn
+	met     map[reservation.Ref]bool // since the last turn
 }
 
-func (m *settling) MemberStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
-	if slices.ContainsFunc(queries, func(q reconcile.MemberQuery) bool { return m.met[q.Ref] }) {
+func (m *settling) MemberStates(ctx context.Context, queries []stockcount.MemberQuery) []stockcount.MemberState {
+	if slices.ContainsFunc(queries, func(q stockcount.MemberQuery) bool { return m.met[q.Ref] }) {
 		m.traffic.turn()
 		clear(m.met)
 	}
@@ -227,7 +227,7 @@ func TestDeepUnderTraffic(t *testing.T) {
 	o.Batch = 250
 	run := func() *reconcile.Report {
 		return s.runWith(o, func(r *reconcile.Reconciler) {
-			r.Members = &settling{Members: s.stocks, traffic: tr, met: map[reconcile.Ref]bool{}}
+			r.Members = &settling{Members: s.stocks, traffic: tr, met: map[reservation.Ref]bool{}}
 		})
 	}
 	runs, moving, looked := 0, 0, int64(0)

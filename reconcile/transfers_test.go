@@ -59,7 +59,7 @@ func TestTransferOnItsWayIsNoFinding(t *testing.T) {
 		s.want(s.run(s.options()), consistent...)
 		s.out(row)
 		s.want(s.run(s.options()), consistent...)
-		if err := s.filler(s.reconciler()).FinishTransfers(t.Context(), s.scopes, false); err != nil {
+		if err := s.filler(s.reconciler().Counter()).FinishTransfers(t.Context(), s.scopes, false); err != nil {
 			t.Fatal(err)
 		}
 		s.want(s.run(s.options()), consistent...)
@@ -165,7 +165,7 @@ func TestTransferConflict(t *testing.T) {
 				t.Errorf("the bucket that differs: %s", text)
 			}
 			// The worker and the report share one task. The report neither duplicates nor resolves it.
-			worker := s.filler(s.reconciler()).Worker
+			worker := s.filler(s.reconciler().Counter()).Worker
 			if _, err := worker.Pass(t.Context()); err == nil {
 				t.Error("the worker moved units")
 			}
@@ -261,7 +261,7 @@ func (s *sale) leaveNothing(bucket int, units int64) {
 func TestTransfersUnderReconciliation(t *testing.T) {
 	s := one(t, 4)
 	settled(t, s)
-	filler := s.filler(s.reconciler())
+	filler := s.filler(s.reconciler().Counter())
 	stop := make(chan struct{})
 	var working sync.WaitGroup
 	var failure error
@@ -306,14 +306,14 @@ func TestDeviations(t *testing.T) {
 	s := one(t, 2)
 	sold(t, s)
 	s.leak(s.scopes[0], -2)
-	got := s.reconciler().Deviations(t.Context(), s.scopes)
+	got := s.reconciler().Counter().Deviations(t.Context(), s.scopes)
 	if got[0].Units != -2 || got[0].Err != nil || got[1].Units != 0 || got[1].Err != nil {
 		t.Errorf("%+v", got)
 	}
 	s.do("hset", s.scopes[1].StockKey(), "reserved", "many")
 	unregistered := s.scopes[0]
 	unregistered.Bucket = 9
-	for _, d := range s.reconciler().Deviations(t.Context(), []reservation.Scope{s.scopes[1], unregistered}) {
+	for _, d := range s.reconciler().Counter().Deviations(t.Context(), []reservation.Scope{s.scopes[1], unregistered}) {
 		if d.Err == nil {
 			t.Errorf("%+v", d)
 		}
@@ -325,7 +325,7 @@ func TestDeviationsAreUnknownOnAnotherPostgres(t *testing.T) {
 	s.do("set", s.scopes[0].PostgresKey(), "another server", "ex", 3600)
 	r := s.reconciler()
 	r.Authority = servicetest.New(s.t, s.stocks, s.orders).Guard
-	if d := r.Deviations(t.Context(), s.scopes)[0]; d.Err == nil || !strings.Contains(d.Err.Error(), pgauthority.ErrOtherServer.Error()) {
+	if d := r.Counter().Deviations(t.Context(), s.scopes)[0]; d.Err == nil || !strings.Contains(d.Err.Error(), pgauthority.ErrOtherServer.Error()) {
 		t.Errorf("%+v", d)
 	}
 }

@@ -7,12 +7,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/seckill/reconciler/reconcile/stockcount"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // mall is a world of many SKUs without orders. A snapshot of the orders takes a second.
 type mall struct {
 	*world
-	skus    []SKU
+	skus    []stockcount.SKU
 	counted int // SKUs whose orders were counted
 }
 
@@ -26,14 +29,16 @@ func newMall(n, running int) *mall {
 			sku.Versions[0].EndsAt = time.Now().Add(24 * time.Hour)
 		}
 		m.skus = append(m.skus, sku)
-		m.stock[sku.Scope(sku.Versions[0], Bucket{})] = &Stock{Initial: 100, Available: 100}
+		m.stock[sku.Scope(sku.Versions[0], reservation.Bucket{})] = &stockcount.Stock{Initial: 100, Available: 100}
 	}
 	return m
 }
 
-func (m *mall) SKUs(ctx context.Context, _, _ string) ([]SKU, error) { return m.skus, ctx.Err() }
+func (m *mall) SKUs(ctx context.Context, _, _ string) ([]stockcount.SKU, error) {
+	return m.skus, ctx.Err()
+}
 
-func (m *mall) Freeze(ctx context.Context) (Frozen, error) {
+func (m *mall) Freeze(ctx context.Context) (stockcount.Frozen, error) {
 	time.Sleep(time.Second)
 	return &countedIn{frozenWorld{w: m.world}, m}, ctx.Err()
 }
@@ -43,13 +48,13 @@ type countedIn struct {
 	mall *mall
 }
 
-func (c *countedIn) Count(context.Context, string, string, []int64) ([]OrderCount, error) {
+func (c *countedIn) Count(context.Context, string, string, []int64) ([]stockcount.OrderCount, error) {
 	c.mall.counted++
 	return nil, nil
 }
 
 func (m *mall) leakIn(i int) {
-	stock := m.stock[m.skus[i].Scope(m.skus[i].Versions[0], Bucket{})]
+	stock := m.stock[m.skus[i].Scope(m.skus[i].Versions[0], reservation.Bucket{})]
 	stock.Available--
 	stock.Reserved++
 }
@@ -107,7 +112,7 @@ func TestAnEndedSaleThatStandsStillRests(t *testing.T) {
 			if report.Verdict != verdict || report.Resting != resting || len(report.Scopes) != 10-resting || m.counted > 11-resting {
 				t.Errorf("%s: %s, %d rest, %d have a row, %d counts; want %s and %d resting", when, report.Verdict, report.Resting, len(report.Scopes), m.counted, verdict, resting)
 			}
-			first := m.skus[0].Scope(m.skus[0].Versions[0], Bucket{})
+			first := m.skus[0].Scope(m.skus[0].Versions[0], reservation.Bucket{})
 			if resting == 8 && (report.Disproves(CheckCountDrift, first) || report.Disproves(CheckUnregisteredScope, first)) {
 				t.Errorf("%s: it ends the tasks of a scope that it did not compare", when)
 			}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -17,8 +18,8 @@ import (
 type world struct {
 	rng     *rand.Rand
 	busy    int // the most steps around each call
-	sku     SKU
-	stock   map[reservation.Scope]*Stock
+	sku     stockcount.SKU
+	stock   map[reservation.Scope]*stockcount.Stock
 	ids     []string
 	all     map[string]*booking
 	server  int   // the process that answers
@@ -26,8 +27,8 @@ type world struct {
 	returns bool  // units of cancelled orders come back
 	counts  bool  // it has a counter of sold units
 
-	looks   []UnregisteredReply // replies to the first searches for versions; later ones find none
-	freezes []error             // errors of the first snapshots
+	looks   []stockcount.UnregisteredReply // replies to the first searches for versions; later ones find none
+	freezes []error                        // errors of the first snapshots
 }
 
 // booking is a reservation and its order.
@@ -39,18 +40,18 @@ type booking struct {
 	lost     bool // the hash is gone
 	ordered  bool
 	finished bool
-	order    Order
+	order    stockcount.Order
 }
 
 func newWorld(seed uint64, buckets, initial int64) *world {
 	w := &world{
 		rng:   rand.New(rand.NewPCG(seed, 1)),
-		sku:   SKU{ActivityID: "act", SKUID: "sku", Versions: []Version{{Number: 1, Allocated: buckets * initial, Count: buckets}}},
-		stock: map[reservation.Scope]*Stock{}, all: map[string]*booking{},
+		sku:   stockcount.SKU{ActivityID: "act", SKUID: "sku", Versions: []stockcount.Version{{Number: 1, Allocated: buckets * initial, Count: buckets}}},
+		stock: map[reservation.Scope]*stockcount.Stock{}, all: map[string]*booking{},
 	}
 	for b := range buckets {
-		w.sku.Versions[0].Buckets = append(w.sku.Versions[0].Buckets, Bucket{ID: b, Initial: initial, Confirmed: true})
-		w.stock[w.scope(b)] = &Stock{Initial: initial, Available: initial}
+		w.sku.Versions[0].Buckets = append(w.sku.Versions[0].Buckets, reservation.Bucket{ID: b, Initial: initial, Confirmed: true})
+		w.stock[w.scope(b)] = &stockcount.Stock{Initial: initial, Available: initial}
 	}
 	return w
 }
@@ -81,10 +82,10 @@ func (w *world) step() {
 	case b.ordered && !b.finished:
 		b.finished, b.inE = true, false
 		stock.Expiry--
-	case b.finished && b.order.Status == OrderActive && w.rng.IntN(4) == 0:
-		b.order.Status = OrderCancelled
+	case b.finished && b.order.Status == stockcount.OrderActive && w.rng.IntN(4) == 0:
+		b.order.Status = stockcount.OrderCancelled
 	case w.returns && b.finished && b.held:
-		b.order.Status, b.held, b.lost = OrderCancelled, false, true
+		b.order.Status, b.held, b.lost = stockcount.OrderCancelled, false, true
 		stock.Reserved--
 		stock.Available++
 		stock.ReturnedTotal++
@@ -95,7 +96,7 @@ func (w *world) step() {
 		stock.Available++
 		stock.ReleasedTotal++
 	case b.inE:
-		b.ordered, b.order.Status = true, OrderActive
+		b.ordered, b.order.Status = true, stockcount.OrderActive
 	}
 }
 
@@ -111,7 +112,7 @@ func (w *world) reserve() {
 	stock.Expiry++
 	id := "r" + strconv.Itoa(len(w.ids))
 	w.ids = append(w.ids, id)
-	w.all[id] = &booking{scope: scope, user: user, inE: true, held: true, order: Order{
+	w.all[id] = &booking{scope: scope, user: user, inE: true, held: true, order: stockcount.Order{
 		ReservationID: id, ActivityID: "act", SKUID: "sku", Version: 1, Bucket: scope.Bucket, UserID: user,
 	}}
 }
@@ -123,13 +124,13 @@ func (w *world) bucketless() {
 	}
 }
 
-func (w *world) SKUs(context.Context, string, string) ([]SKU, error) {
+func (w *world) SKUs(context.Context, string, string) ([]stockcount.SKU, error) {
 	w.traffic()
-	return []SKU{w.sku}, w.gone
+	return []stockcount.SKU{w.sku}, w.gone
 }
 
-func (w *world) Stocks(_ context.Context, scopes []reservation.Scope) []StockReply {
-	replies := make([]StockReply, len(scopes))
+func (w *world) Stocks(_ context.Context, scopes []reservation.Scope) []stockcount.StockReply {
+	replies := make([]stockcount.StockReply, len(scopes))
 	for i, s := range scopes {
 		w.traffic()
 		replies[i].Stock = *w.stock[s]
@@ -138,8 +139,8 @@ func (w *world) Stocks(_ context.Context, scopes []reservation.Scope) []StockRep
 	return replies
 }
 
-func (w *world) MissingFields(_ context.Context, scopes []reservation.Scope) []FieldsReply {
-	return make([]FieldsReply, len(scopes))
+func (w *world) MissingFields(_ context.Context, scopes []reservation.Scope) []stockcount.FieldsReply {
+	return make([]stockcount.FieldsReply, len(scopes))
 }
 
 // place orders members as a hash table does, whatever their scores.
@@ -149,8 +150,8 @@ func place(id string) uint64 {
 	return h.Sum64()>>1 + 1
 }
 
-func (w *world) ExpiryPages(_ context.Context, requests []PageRequest) []PageReply {
-	replies := make([]PageReply, len(requests))
+func (w *world) ExpiryPages(_ context.Context, requests []stockcount.PageRequest) []stockcount.PageReply {
+	replies := make([]stockcount.PageReply, len(requests))
 	for i, r := range requests {
 		w.traffic()
 		var members []string
@@ -178,9 +179,9 @@ func (w *world) ExpiryPages(_ context.Context, requests []PageRequest) []PageRep
 	return replies
 }
 
-func (w *world) Unregistered(_ context.Context, skus []SKU) []UnregisteredReply {
+func (w *world) Unregistered(_ context.Context, skus []stockcount.SKU) []stockcount.UnregisteredReply {
 	w.traffic()
-	replies := make([]UnregisteredReply, len(skus))
+	replies := make([]stockcount.UnregisteredReply, len(skus))
 	for i := range skus {
 		if len(w.looks) > 0 {
 			replies[i], w.looks = w.looks[0], w.looks[1:]
@@ -189,9 +190,9 @@ func (w *world) Unregistered(_ context.Context, skus []SKU) []UnregisteredReply 
 	return replies
 }
 
-func (w *world) Held(_ context.Context, refs []Ref) []HeldReply {
+func (w *world) Held(_ context.Context, refs []reservation.Ref) []stockcount.HeldReply {
 	w.traffic()
-	replies := make([]HeldReply, len(refs))
+	replies := make([]stockcount.HeldReply, len(refs))
 	for i, r := range refs {
 		b := w.all[r.ID]
 		replies[i].There = b != nil && b.scope == r.Scope && !b.lost
@@ -200,7 +201,7 @@ func (w *world) Held(_ context.Context, refs []Ref) []HeldReply {
 	return replies
 }
 
-func (w *world) Freeze(context.Context) (Frozen, error) {
+func (w *world) Freeze(context.Context) (stockcount.Frozen, error) {
 	w.traffic()
 	if len(w.freezes) > 0 {
 		err := w.freezes[0]
@@ -214,7 +215,7 @@ func (w *world) Freeze(context.Context) (Frozen, error) {
 // frozenWorld is a snapshot of the orders.
 type frozenWorld struct {
 	w      *world
-	orders map[string]Order
+	orders map[string]stockcount.Order
 }
 
 func (f *frozenWorld) Close() {}
@@ -224,7 +225,7 @@ func (f *frozenWorld) Fix(context.Context) error {
 	if f.orders != nil {
 		return f.w.gone // a snapshot is taken once
 	}
-	f.orders = map[string]Order{}
+	f.orders = map[string]stockcount.Order{}
 	for id, b := range f.w.all {
 		if b.ordered {
 			f.orders[id] = b.order
@@ -234,9 +235,9 @@ func (f *frozenWorld) Fix(context.Context) error {
 	return f.w.gone
 }
 
-func (f *frozenWorld) Count(_ context.Context, _, _ string, versions []int64) ([]OrderCount, error) {
+func (f *frozenWorld) Count(_ context.Context, _, _ string, versions []int64) ([]stockcount.OrderCount, error) {
 	f.w.traffic()
-	counts := map[[2]int64]OrderCount{}
+	counts := map[[2]int64]stockcount.OrderCount{}
 	for _, o := range f.orders {
 		if versions != nil && o.Version >= 0 && !slices.Contains(versions, o.Version) {
 			continue
@@ -245,9 +246,9 @@ func (f *frozenWorld) Count(_ context.Context, _, _ string, versions []int64) ([
 		c := counts[key]
 		c.Version, c.Bucket = o.Version, o.Bucket
 		switch o.Status {
-		case OrderActive:
+		case stockcount.OrderActive:
 			c.Active++
-		case OrderCancelled:
+		case stockcount.OrderCancelled:
 			c.Cancelled++
 		default:
 			c.Unknown++
@@ -257,9 +258,9 @@ func (f *frozenWorld) Count(_ context.Context, _, _ string, versions []int64) ([
 	return slices.Collect(maps.Values(counts)), f.w.gone
 }
 
-func (f *frozenWorld) Match(_ context.Context, ids []string) ([]Order, error) {
+func (f *frozenWorld) Match(_ context.Context, ids []string) ([]stockcount.Order, error) {
 	f.w.traffic()
-	var out []Order
+	var out []stockcount.Order
 	for _, id := range ids {
 		if o, ok := f.orders[id]; ok {
 			out = append(out, o)
@@ -268,10 +269,10 @@ func (f *frozenWorld) Match(_ context.Context, ids []string) ([]Order, error) {
 	return out, f.w.gone
 }
 
-func (f *frozenWorld) Walk(_ context.Context, walk OrderWalk, page func([]Order) error) error {
-	var out []Order
+func (f *frozenWorld) Walk(_ context.Context, walk stockcount.OrderWalk, page func([]stockcount.Order) error) error {
+	var out []stockcount.Order
 	for _, o := range f.orders {
-		if o.Status != OrderActive || (walk.Bucketless && o.Bucket < 0) || (walk.Versionless && o.Version < 0) {
+		if o.Status != stockcount.OrderActive || (walk.Bucketless && o.Bucket < 0) || (walk.Versionless && o.Version < 0) {
 			out = append(out, o)
 		}
 	}
@@ -285,11 +286,11 @@ func (f *frozenWorld) Walk(_ context.Context, walk OrderWalk, page func([]Order)
 }
 
 // Sold reports a counter only if w.counts is set. The counter is always right.
-func (f *frozenWorld) Sold(context.Context, string, string) ([]SoldCounter, bool, error) {
+func (f *frozenWorld) Sold(context.Context, string, string) ([]stockcount.SoldCounter, bool, error) {
 	f.w.traffic()
-	var counters []SoldCounter
+	var counters []stockcount.SoldCounter
 	for _, v := range f.w.sku.Versions {
-		c := SoldCounter{Version: v.Number, Total: v.Allocated}
+		c := stockcount.SoldCounter{Version: v.Number, Total: v.Allocated}
 		for _, o := range f.orders {
 			if o.Version == v.Number {
 				c.Sold++
@@ -307,7 +308,7 @@ func (w *world) reading(ctx context.Context, batch, tries int) *skuReading {
 	checks := Checks()
 	r := newRun(w.reconciler(), checks, Options{Batch: batch, Tries: tries})
 	r.round = 1
-	k, _ := r.prepare([]SKU{w.sku})
+	k, _ := r.prepare([]stockcount.SKU{w.sku})
 	r.reader.read(ctx, k)
 	return k[0]
 }

@@ -55,11 +55,6 @@ const (
 	TaskAllocationMismatch = "allocation_mismatch" // the buckets do not add up to what the version was given
 )
 
-// RecountedKinds are the kinds of tasks of release 0.3.0 whose remedy is the recount of a paused bucket.
-func RecountedKinds() []string {
-	return []string{TaskInvariantBroken, TaskCountDrift, TaskAllocationMismatch, TaskTransferConflict}
-}
-
 // Kinds of tasks about the units of cancelled orders.
 const (
 	TaskReturnStorm    = "return_storm"    // a scope went past max_return; its returns halt while this is open

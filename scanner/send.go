@@ -9,9 +9,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// TaskSendBlocked is the task that is opened while RocketMQ takes no messages.
-const TaskSendBlocked = reservation.TaskSendBlocked
-
 // Sender sends order messages and returns one result for each, in order. It never repeats a send.
 type Sender interface {
 	Send(ctx context.Context, reservations []reservation.Reservation) []reservation.SendResult
@@ -241,13 +238,13 @@ func (d *Dispatcher) count(s sent, stored string, tally *worker.Tally) {
 		}
 	case reservation.SendUnavailable:
 		tally.Did(worker.DoneSendBlocked, 1)
-		s.report(tally, TaskSendBlocked, s.Cause)
+		s.report(tally, reservation.TaskSendBlocked, s.Cause)
 	case reservation.SendWithheld:
 		tally.Failed(s.Err)
 	default:
 		tally.Did(worker.DoneSendUnknown, 1)
 		if s.Input.Stuck() { // none of its sends has ever succeeded
-			s.report(tally, TaskSendBlocked, s.Cause)
+			s.report(tally, reservation.TaskSendBlocked, s.Cause)
 		}
 	}
 }

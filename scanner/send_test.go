@@ -108,9 +108,9 @@ func TestSendOutcomes(t *testing.T) {
 		task      string
 	}{
 		"unknown":     {reservation.SendResult{Outcome: reservation.SendUnknown, Cause: "send_timeout"}, reservation.StatusSendUnknown, true, 0, 0, ""},
-		"never known": {reservation.SendResult{Outcome: reservation.SendUnknown, Cause: "send_timeout"}, reservation.StatusSendUnknown, true, 0, time.Hour, scanner.TaskSendBlocked},
+		"never known": {reservation.SendResult{Outcome: reservation.SendUnknown, Cause: "send_timeout"}, reservation.StatusSendUnknown, true, 0, time.Hour, reservation.TaskSendBlocked},
 		"no outcome":  {reservation.SendResult{}, reservation.StatusSendUnknown, true, 0, 0, ""},
-		"unavailable": {reservation.SendResult{Outcome: reservation.SendUnavailable, Cause: "no_route", Err: errors.New("x")}, reservation.StatusReserved, false, 0, 0, scanner.TaskSendBlocked},
+		"unavailable": {reservation.SendResult{Outcome: reservation.SendUnavailable, Cause: "no_route", Err: errors.New("x")}, reservation.StatusReserved, false, 0, 0, reservation.TaskSendBlocked},
 		"refused":     {reservation.SendResult{Outcome: reservation.SendRefused, Cause: "message_illegal"}, reservation.StatusReserved, true, 1, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

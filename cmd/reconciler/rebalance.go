@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/report/apitypes"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
 )
 
 type rebalanceFlags struct {
@@ -101,7 +102,7 @@ func (s mover) balance(ctx context.Context, f transfer.Filter, watch time.Durati
 	if err != nil {
 		return nil, err
 	}
-	before := map[transfer.Key]transfer.Look{}
+	before := map[reservation.VersionID]transfer.Look{}
 	for _, look := range first {
 		before[look.Books.Version.Key] = look
 	}
@@ -125,7 +126,7 @@ func (a *app) rebalance(ctx context.Context, s mover, out *result, plans []trans
 		a.sayf("nothing is moved: mode is %s. Set it to act to allow transfers.", s.cfg.Mode)
 		apply = false
 	}
-	var keys []transfer.Key
+	var keys []reservation.VersionID
 	for _, p := range plans {
 		v := apitypes.OfRebalance(p)
 		if apply && len(p.Moves) > 0 {

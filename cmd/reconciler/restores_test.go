@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -62,7 +63,7 @@ func TestOnlyRecreatedOrdersGetTheirNewNumbers(t *testing.T) {
 func TestTheSaleReportCountsEveryKindOfRestore(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
-	want := func(when string, restored salereport.Count) {
+	want := func(when string, restored figures.Count) {
 		t.Helper()
 		var report salereport.Report
 		wantJSON(t, s.run(exitDone, "report sale $ACTIVITY --output json"), &report)

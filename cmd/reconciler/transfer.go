@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func newTransfer(a *app) *cobra.Command {
@@ -356,7 +357,7 @@ always completes; create another one to move the units back.`,
 }
 
 // driveAll carries out the transfers of the versions.
-func (s mover) driveAll(ctx context.Context, keys []transfer.Key, tally *worker.Tally) {
+func (s mover) driveAll(ctx context.Context, keys []reservation.VersionID, tally *worker.Tally) {
 	for _, key := range keys {
 		one, err := s.transfers.Worker.Drive(ctx, transfer.FilterOf(key))
 		tally.Failed(err)

@@ -116,7 +116,7 @@ func (a actor) act(ctx context.Context, cases []worker.Case, tally *worker.Tally
 		cases = others
 	}
 
-	cases, _ = worker.ApplySanityChecks(ctx, a.worker, cases, tally)
+	cases, _ = a.worker.SanityChecks.Hold(ctx, cases, tally)
 
 	held, err := a.worker.Scopes.Held(ctx) // a hold may have begun while the evidence was gathered
 	if err != nil {

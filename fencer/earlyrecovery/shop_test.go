@@ -56,7 +56,7 @@ func inShop(t *testing.T, test func(s *shop)) {
 		s := &shop{t: t, ttl: 15 * time.Minute, buyers: map[string]*buyer{}, indexes: map[reservation.Scope][]*buyer{}}
 		actor := &worker.Actor{Effects: s, Observe: func(context.Context) bool { return s.obstacle == observing }}
 		walk := &earlyrecovery.Walk{
-			Worker:  worker.Worker{Actor: actor, Scopes: s, Policy: reservation.DefaultPolicy, Limits: worker.Limits{Batch: 1000}},
+			Worker:  worker.Worker{Actor: actor, Scopes: s, SanityChecks: s, Policy: reservation.DefaultPolicy, Limits: worker.Limits{Batch: 1000}},
 			Paused:  func(_ context.Context, job string) bool { return s.obstacle == job },
 			Settler: s, Sender: s, Consumers: s,
 		}
@@ -283,4 +283,8 @@ func (s *shop) SendEarly(_ context.Context, cases []worker.Case, _ *worker.Tally
 		b.Reservation.LastSentAtMS = time.Now().UnixMilli()
 		b.resentAfter = append(b.resentAfter, time.Since(time.UnixMilli(b.Reservation.ReservedAtMS)))
 	}
+}
+
+func (*shop) Hold(_ context.Context, cases []worker.Case, _ *worker.Tally) (free, held []worker.Case) {
+	return cases, nil
 }

@@ -17,8 +17,6 @@ type BlockedSends interface {
 
 // Walk reads all undecided reservations, expired or not. It feeds them to the actor, and finds out what their buyers
 // wait for. The only task that it stores is order_missing. Passes must not overlap.
-//
-// Package fencer publishes it as FirstLook, so its exported names are public.
 type Walk struct {
 	worker.Worker
 

@@ -190,7 +190,6 @@ func (d *Daemon) wireWorkers() {
 }
 
 // wireReleases gives the sanity checks to everything that releases units: the approver, which it builds, and the workers.
-// A worker would take nil checks as passed, so the approver's constructor must have accepted them first.
 func (d *Daemon) wireReleases(checks approval.SanityChecks, messages approval.Messages) error {
 	consumers, readsBacklogs := messages.(rebuild.Consumers)
 	if !readsBacklogs { // see [Daemon.Intercept]

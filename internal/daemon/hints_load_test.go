@@ -80,7 +80,7 @@ func (b *countingBroker) Groups(ctx context.Context) []worker.Group {
 	return b.RoutedEvidence.Groups(ctx)
 }
 
-func (b *countingBroker) Gather(ctx context.Context, nowMS int64, queries []rocketmq.Query) map[string]reservation.MessageEvidence {
+func (b *countingBroker) Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	b.reads.Add(int64(len(queries)))
 	return b.RoutedEvidence.Gather(ctx, nowMS, queries)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
-	"github.com/seckill/reconciler/scanner"
 )
 
 // The mode is switched to observe while a batch of messages waits for the rate limit. The messages that are not in
@@ -46,7 +45,7 @@ func TestSlowModeIsSwitchedWhileMessagesWaitToBeSent(t *testing.T) {
 		}
 		return nil
 	})
-	if open := s.tasksOf(scanner.TaskSendBlocked); len(open) > 0 {
+	if open := s.tasksOf(reservation.TaskSendBlocked); len(open) > 0 {
 		t.Error("RocketMQ is said to be away")
 	}
 	if _, err := s.operator().SwitchMode(t.Context(), config.ModeAct, "carol", "compared by hand"); err != nil {

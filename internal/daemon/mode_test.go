@@ -8,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
 	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // planned journals a transfer without moving any units. It returns a check that passes once the transfer is done.
@@ -15,7 +16,7 @@ func (s *sale) planned() func() error {
 	s.t.Helper()
 	b := s.buckets(2, 200)
 	row, _, err := servicetest.New(s.t, b.redis, b.postgres).Allocator.As("test").Filler().Planner.Plan(s.t.Context(), transfer.Request{
-		Key:   transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2},
+		Key:   reservation.VersionID{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2},
 		Donor: 0, Receiver: 1, Amount: 7, Reason: "test", Actor: "test",
 	})
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // actor is the daemon's name in the audit trail.
@@ -143,7 +144,7 @@ func limit(ctx context.Context, c *reconciliation) (context.Context, context.Can
 func (d *Daemon) request(ctx context.Context, deep bool) reconcilerun.Request {
 	c := d.Config()
 	q := reconcilerun.Request{
-		Options: reconcilerun.Options(c, reconcile.Filter{}, deep), ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: c.Fencer.EscalateAfter,
+		Options: reconcilerun.Options(c, reservation.Selection{}, deep), ResumeIfAny: true, Tasks: true, Actor: actor, EscalateAfter: c.Fencer.EscalateAfter,
 	}
 	if c.Reconcile.Repair == config.RepairAuto && !d.Stores.Mode.Observes(ctx) {
 		q.Options.Repair = reconcilerun.RepairOptions(c, d.keeper(d.reconciling), actor, c.Reconcile.MaxRepairs, func(int) bool { return true })

@@ -9,7 +9,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -22,7 +21,7 @@ import (
 // Broker is all that the workers ask of RocketMQ.
 type Broker interface {
 	scanner.Sender
-	fencer.Messages
+	earlyrecovery.Messages
 }
 
 // Intercept routes the jobs' Redis calls through a hook, and their RocketMQ calls to another broker.

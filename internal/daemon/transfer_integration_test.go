@@ -59,7 +59,7 @@ func (b *bucketed) consistent() error {
 	r.Nodes, r.Server = nil, nil // skip the checks of the servers' settings
 	version := int64(2)
 	report, err := r.Run(b.t.Context(), reconcile.Options{
-		Filter: reconcile.Filter{ActivityID: b.activity.ActivityID, Version: &version}, Deep: true, Settle: 50 * time.Millisecond,
+		Filter: reservation.Selection{ActivityID: b.activity.ActivityID, Version: &version}, Deep: true, Settle: 50 * time.Millisecond,
 	})
 	if err == nil && report.Verdict != reconcile.VerdictConsistent {
 		err = fmt.Errorf("%s: %+v %+v", report.Verdict, report.Findings, report.Incomplete)
@@ -126,7 +126,7 @@ func TestTwoWorkersDriveOneTransfer(t *testing.T) {
 	s := newSale(t, stacktest.Shared(t), busy)
 	b := s.buckets(2, 200)
 	parts := servicetest.New(b.t, b.redis, b.postgres).Allocator.As("test").Filler()
-	key := transfer.Key{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2}
+	key := reservation.VersionID{ActivityID: b.activity.ActivityID, SKUID: b.activity.SKUID, Version: 2}
 	for n := range int64(20) {
 		row, _, err := parts.Planner.Plan(t.Context(), transfer.Request{
 			Key: key, Donor: n % 2, Receiver: (n + 1) % 2, Amount: 7, Reason: "test", Actor: "test",

@@ -41,7 +41,7 @@ type stored struct{}
 func (stored) Send(_ context.Context, messages []rocketmq.Outgoing) []rocketmq.SendResult {
 	results := make([]rocketmq.SendResult, len(messages))
 	for i, m := range messages {
-		results[i] = rocketmq.SendResult{MessageID: m.MessageID, Outcome: rocketmq.Stored}
+		results[i] = rocketmq.SendResult{MessageID: m.MessageID, Outcome: reservation.SendStored}
 	}
 	return results
 }

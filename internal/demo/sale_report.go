@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/report/salereport/statement"
 	"github.com/seckill/reconciler/internal/texts"
@@ -77,16 +78,16 @@ func (p *play) ownFigures(ctx context.Context, s *State) (salereport.Figures, er
 		return salereport.Figures{}, err
 	}
 	f := salereport.Figures{
-		Units: salereport.Units{
-			Offered: salereport.Count(s.Activity.Total), Sold: salereport.Count(s.Active), Left: salereport.Count(s.Available()),
-			Paid: salereport.Count(s.Paid), Unpaid: salereport.Count(s.Active - s.Paid),
+		Units: figures.Units{
+			Offered: figures.Count(s.Activity.Total), Sold: figures.Count(s.Active), Left: figures.Count(s.Available()),
+			Paid: figures.Count(s.Paid), Unpaid: figures.Count(s.Active - s.Paid),
 		},
-		Buyers: salereport.Buyers{Queued: salereport.Count(len(entries)), TurnedAway: requests, RefusedBy: map[string]salereport.Count{}, ReleasedBy: map[string]salereport.Count{}},
+		Buyers: figures.Buyers{Queued: figures.Count(len(entries)), TurnedAway: requests, RefusedBy: map[string]figures.Count{}, ReleasedBy: map[string]figures.Count{}},
 		Waits:  waitsOf(entries),
-		Daemon: salereport.Daemon{Returned: salereport.Count(s.Returned())},
+		Daemon: salereport.Daemon{Returned: figures.Count(s.Returned())},
 	}
 	for _, scope := range s.Scopes {
-		f.Daemon.Released += salereport.Count(scope.ReleasedTotal)
+		f.Daemon.Released += figures.Count(scope.ReleasedTotal)
 	}
 	slices.SortFunc(entries, func(a, b entry) int {
 		return cmp.Or(cmp.Compare(cmp.Or(a.reservedAt, a.claimedAt), cmp.Or(b.reservedAt, b.claimedAt)), strings.Compare(a.id, b.id))
@@ -146,22 +147,22 @@ func (e entry) countIn(f *salereport.Figures) {
 
 // waitsOf leaves out what a repair has restored, which bears the time of its order.
 func waitsOf(entries []entry) salereport.Waits {
-	var waits []salereport.Count
+	var waits []figures.Count
 	for _, e := range entries {
 		if e.reservedAt > 0 && e.orderedAt > 0 && e.orderedAt != e.reservedAt {
-			waits = append(waits, salereport.Count(max(e.claimedAt-e.reservedAt, 0)))
+			waits = append(waits, figures.Count(max(e.claimedAt-e.reservedAt, 0)))
 		}
 	}
 	if len(waits) == 0 {
-		return salereport.Waits{MedianMS: salereport.Unknown, P99MS: salereport.Unknown, LongestMS: salereport.Unknown}
+		return salereport.Waits{MedianMS: figures.Unknown, P99MS: figures.Unknown, LongestMS: figures.Unknown}
 	}
 	slices.Sort(waits)
 	n := len(waits)
-	return salereport.Waits{Orders: salereport.Count(n), MedianMS: waits[(n-1)/2], P99MS: waits[n-1-n/100], LongestMS: waits[n-1]}
+	return salereport.Waits{Orders: figures.Count(n), MedianMS: waits[(n-1)/2], P99MS: waits[n-1-n/100], LongestMS: waits[n-1]}
 }
 
 // readEntries also counts the requests that got no reservation.
-func (p *play) readEntries(ctx context.Context, s *State) (entries []entry, turnedAway salereport.Count, _ error) {
+func (p *play) readEntries(ctx context.Context, s *State) (entries []entry, turnedAway figures.Count, _ error) {
 	pipe := p.stage.client.Pipeline()
 	var hashes []*redis.MapStringStringCmd
 	var shards []*redis.StringSliceCmd

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/demo"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/reconcile"
 )
@@ -12,7 +13,7 @@ func TestAWrongSaleReportBreaksAGuarantee(t *testing.T) {
 	for subject, spoil := range map[string]func(*salereport.Report){
 		"":        func(*salereport.Report) {},
 		"units":   func(a *salereport.Report) { a.Total.Units.Left++ },
-		"buyers":  func(a *salereport.Report) { a.Total.Buyers.ReleasedBy = map[string]salereport.Count{"message_lost": 1} },
+		"buyers":  func(a *salereport.Report) { a.Total.Buyers.ReleasedBy = map[string]figures.Count{"message_lost": 1} },
 		"waits":   func(a *salereport.Report) { a.Total.Waits.P99MS++ },
 		"daemon":  func(a *salereport.Report) { a.Total.Daemon.SoldAgain++ },
 		"verdict": func(a *salereport.Report) { a.Verdict = reconcile.VerdictDrift },

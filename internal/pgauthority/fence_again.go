@@ -14,8 +14,8 @@ import (
 // NotRefenced is the cause of the halt of a scope whose released reservations could not all be found.
 const NotRefenced = "not_refenced"
 
-// Done counts reservations whose fence is in force again.
-const Done = "refenced"
+// DoneRefenced counts reservations whose fence is in force again.
+const DoneRefenced = "refenced"
 
 // Released finds a scope's RELEASED reservations. If it skips damaged keys, it returns a
 // *[worker.UnreadableError].
@@ -176,7 +176,7 @@ func (f Fences) fence(ctx context.Context, scope reservation.Scope, ids []string
 		}
 		outcomes[result.ID] = result.Outcome
 		if result.Won {
-			tally.Did(Done, 1)
+			tally.Did(DoneRefenced, 1)
 		}
 	}
 	return outcomes, f.reportUnfenced(ctx, scope, unknown, tally)

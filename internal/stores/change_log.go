@@ -9,7 +9,6 @@ import (
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -72,7 +71,7 @@ func (e ChangeLog) logEffect(ctx context.Context, a reservation.Applied, lines b
 }
 
 // RestoreOrders is part of [reconcile.Mender].
-func (e ChangeLog) RestoreOrders(ctx context.Context, requests []reconcile.RestoreRequest) []reconcile.RestoreReply {
+func (e ChangeLog) RestoreOrders(ctx context.Context, requests []reservation.RestoreRequest) []reservation.RestoreReply {
 	began := time.Now()
 	replies := redisstore.Mender{Mendable: e.Store}.RestoreOrders(ctx, requests)
 	lines := e.batch(time.Since(began))
@@ -86,7 +85,7 @@ func (e ChangeLog) RestoreOrders(ctx context.Context, requests []reconcile.Resto
 }
 
 // MarkUsers is part of [reconcile.Mender]. It moves no stock, so it logs nothing.
-func (e ChangeLog) MarkUsers(ctx context.Context, requests []reconcile.MarkRequest) []reconcile.MarkReply {
+func (e ChangeLog) MarkUsers(ctx context.Context, requests []reservation.MarkRequest) []reservation.MarkReply {
 	return redisstore.Mender{Mendable: e.Store}.MarkUsers(ctx, requests)
 }
 

@@ -52,7 +52,7 @@ func (c Claims) RecordRejections(ctx context.Context, ids []string, window time.
 	return c.Store.RecordRejections(ctx, ids, window)
 }
 
-// Refence is part of [fencer.Refencing].
+// Refence is part of [pgauthority.Claims].
 func (c Claims) Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
 	results, err := c.Store.Refence(ctx, requests)
 	return results, notReady(err)

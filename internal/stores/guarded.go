@@ -10,7 +10,6 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/stores/sanitycheck"
 	"github.com/seckill/reconciler/internal/transfer"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -35,17 +34,17 @@ func (g RepairGuard) Refence(ctx context.Context, requests []reservation.FenceRe
 }
 
 // NoteOrdersWithoutUnit is part of [reconcile.DeficitRecorder].
-func (g RepairGuard) NoteOrdersWithoutUnit(ctx context.Context, refs []reconcile.Ref, actor string) error {
+func (g RepairGuard) NoteOrdersWithoutUnit(ctx context.Context, refs []reservation.Ref, actor string) error {
 	return g.Store.NoteOrdersWithoutUnit(ctx, refs, actor)
 }
 
 // NoteLatePayments is part of [reconcile.LatePayments].
-func (g RepairGuard) NoteLatePayments(ctx context.Context, refs []reconcile.Ref, actor string) error {
+func (g RepairGuard) NoteLatePayments(ctx context.Context, refs []reservation.Ref, actor string) error {
 	return g.Store.NoteLatePayments(ctx, refs, actor)
 }
 
 // RecentLatePayments is part of [reconcile.LatePayments].
-func (g RepairGuard) RecentLatePayments(ctx context.Context) ([]reconcile.Ref, error) {
+func (g RepairGuard) RecentLatePayments(ctx context.Context) ([]reservation.Ref, error) {
 	return g.Store.RecentLatePayments(ctx)
 }
 
@@ -79,14 +78,14 @@ func (g RepairGuard) RecreatedOrders(ctx context.Context, v reservation.VersionI
 	return g.Store.RecreatedOrders(ctx, v)
 }
 
-// Decides is part of [reconcile.Authority].
+// Decides is part of [stockcount.Authority].
 func (g RepairGuard) Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error) {
 	return g.Authority.MayCompare(ctx, scopes)
 }
 
 // AfterRelease reports whether an unresolved task order_after_release names the
 // reservation, or names more than its sample shows.
-func (g RepairGuard) AfterRelease(ctx context.Context, ref reconcile.Ref) (bool, error) {
+func (g RepairGuard) AfterRelease(ctx context.Context, ref reservation.Ref) (bool, error) {
 	concerns, err := g.AfterReleaseIn(ctx, ref.Scope)
 	return err == nil && concerns(ref.ID), err
 }

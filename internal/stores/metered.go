@@ -75,8 +75,8 @@ type MeteredMessages struct {
 	Metrics  *telemetry.Metrics
 }
 
-// Gather is part of [fencer.Messages].
-func (m MeteredMessages) Gather(ctx context.Context, nowMS int64, queries []rocketmq.Query) map[string]reservation.MessageEvidence {
+// Gather is part of [earlyrecovery.Messages].
+func (m MeteredMessages) Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	gathered := m.Evidence.Gather(ctx, nowMS, queries)
 	unknown := map[string]int{}
 	for _, e := range gathered {

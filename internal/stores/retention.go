@@ -7,7 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -86,8 +86,8 @@ type RetainedRegistry struct {
 	Redis    *redisstore.Store
 }
 
-// SKUs is part of [reconcile.Registry].
-func (r RetainedRegistry) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile.SKU, error) {
+// SKUs is part of [stockcount.Registry].
+func (r RetainedRegistry) SKUs(ctx context.Context, activityID, skuID string) ([]stockcount.SKU, error) {
 	if activityID != "" && skuID != "" {
 		return r.Postgres.Registry.SKUs(ctx, activityID, skuID)
 	}

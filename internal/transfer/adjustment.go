@@ -142,7 +142,7 @@ func (r *cycle) book(ctx context.Context) {
 
 // SupplyRequest asks for stock to be added to a version, or withdrawn from it.
 type SupplyRequest struct {
-	Key    Key
+	Key    reservation.VersionID
 	Units  int64  // below zero: withdraw
 	Bucket *int64 // nil: all buckets that can take part
 	ID     string // tells a repetition from a new request

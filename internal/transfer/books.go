@@ -178,7 +178,7 @@ func (b Books) Over() bool {
 // Closed reports whether the registry has every bucket as closed. The stock of such a version is never recounted, so
 // transfers do not wait for that: a wrong sum is then the finding allocation_mismatch, which an operator can accept.
 func (b Books) Closed() bool {
-	return !slices.ContainsFunc(b.Version.Buckets, func(bucket Bucket) bool { return bucket.State != reservation.ScopeClosed })
+	return !slices.ContainsFunc(b.Version.Buckets, func(bucket reservation.Bucket) bool { return bucket.State != reservation.ScopeClosed })
 }
 
 // Pairs are the transfers with their markers, the oldest first.

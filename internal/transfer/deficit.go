@@ -23,7 +23,7 @@ type Filler struct {
 // out. The spare unit is then in a third bucket, and is moved to the donor.
 func (f *Filler) FinishTransfers(ctx context.Context, scopes []reservation.Scope, fill bool) error {
 	var errs []error
-	done := map[Key]bool{}
+	done := map[reservation.VersionID]bool{}
 	for _, s := range scopes {
 		if key := KeyOf(s); !done[key] {
 			done[key] = true
@@ -33,7 +33,7 @@ func (f *Filler) FinishTransfers(ctx context.Context, scopes []reservation.Scope
 	return errors.Join(errs...)
 }
 
-func (f *Filler) finish(ctx context.Context, key Key, fill bool) error {
+func (f *Filler) finish(ctx context.Context, key reservation.VersionID, fill bool) error {
 	if _, err := f.Worker.Drive(ctx, FilterOf(key)); err != nil {
 		return err
 	}

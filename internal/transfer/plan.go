@@ -17,7 +17,7 @@ const (
 
 // Request asks for units to be moved.
 type Request struct {
-	Key      Key
+	Key      reservation.VersionID
 	Donor    int64
 	Receiver int64
 	Amount   int64
@@ -173,7 +173,7 @@ func (r Request) check(b Books, fillsDeficit bool) error {
 }
 
 // bucket finds what is registered of a bucket, and counts its transfers.
-func (b Books) bucket(id int64) (registered Bucket, transfers int) {
+func (b Books) bucket(id int64) (registered reservation.Bucket, transfers int) {
 	for _, one := range b.Version.Buckets {
 		if one.ID == id {
 			registered = one

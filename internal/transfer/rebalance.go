@@ -40,7 +40,7 @@ type Role struct {
 
 // Plan is what a rebalancing of one version would do.
 type Plan struct {
-	Key   Key
+	Key   reservation.VersionID
 	Roles []Role // by bucket
 	Moves []Request
 }
@@ -77,7 +77,7 @@ func Rebalance(before, now Look, limits Limits, at time.Time) Plan {
 const wanted = int64(-1)
 
 // role says what a bucket could give, or that it wants units.
-func role(before, now Look, b Bucket, limits Limits, at time.Time) Role {
+func role(before, now Look, b reservation.Bucket, limits Limits, at time.Time) Role {
 	reading := now.Books.Buckets[b.ID]
 	r := Role{Bucket: b.ID, Available: reading.Available, Asked: max(now.Requests[b.ID]-before.Requests[b.ID], 0)}
 	_, transfers := now.Books.bucket(b.ID)
@@ -174,7 +174,7 @@ type Rebalancer struct {
 	Actor   string
 	Observe worker.Observing
 
-	before map[Key]Look
+	before map[reservation.VersionID]Look
 }
 
 // Names under which a pass counts what it did.
@@ -262,7 +262,7 @@ func (r *Rebalancer) Pass(ctx context.Context) (*worker.Tally, error) {
 		return tally, err
 	}
 	before := r.before
-	r.before = map[Key]Look{}
+	r.before = map[reservation.VersionID]Look{}
 	for _, now := range looks {
 		key := now.Books.Version.Key
 		tally.Seen++

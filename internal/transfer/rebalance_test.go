@@ -28,7 +28,7 @@ var saleStart = time.Date(2026, 11, 11, 20, 0, 0, 0, time.UTC)
 // look returns two checks at a version with these buckets.
 func look(transfers []transfer.Transfer, shelves ...shelf) (before, now transfer.Look) {
 	v := transfer.Version{
-		Key: transfer.Key{ActivityID: "a", SKUID: "s", Version: 1}, Count: int64(len(shelves)),
+		Key: reservation.VersionID{ActivityID: "a", SKUID: "s", Version: 1}, Count: int64(len(shelves)),
 		StartsAt: saleStart, EndsAt: saleStart.Add(2 * time.Hour), Transfers: transfers,
 	}
 	books := transfer.Books{Version: v, Buckets: map[int64]transfer.Reading{}}
@@ -40,7 +40,7 @@ func look(transfers []transfer.Transfer, shelves ...shelf) (before, now transfer
 		if state == "" {
 			state = "ACTIVE"
 		}
-		books.Version.Buckets = append(books.Version.Buckets, transfer.Bucket{ID: id, Initial: s.available + 5, State: state, Held: s.held})
+		books.Version.Buckets = append(books.Version.Buckets, reservation.Bucket{ID: id, Initial: s.available + 5, State: state, Held: s.held})
 		books.Version.Allocated += s.available + 5
 		books.Buckets[id] = transfer.Reading{State: state, Initial: s.available + 5, Available: s.available, Reserved: 5, Markers: map[string]transfer.Marker{}}
 		before.Requests[id], now.Requests[id] = 100, 100+s.asked

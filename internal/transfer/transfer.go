@@ -20,16 +20,13 @@ const (
 	Cancelled State = "CANCELLED" // nothing has moved, or a bucket was abandoned meanwhile; nothing will be begun
 )
 
-// Key names an activity version of a SKU: donor and receiver share it.
-type Key = reservation.VersionID
-
 // KeyOf is the version that a scope is a bucket of.
-func KeyOf(s reservation.Scope) Key { return s.VersionID() }
+func KeyOf(s reservation.Scope) reservation.VersionID { return s.VersionID() }
 
 // Transfer is a row of the journal.
 type Transfer struct {
 	ID        string
-	Key       Key
+	Key       reservation.VersionID
 	Donor     int64 // a bucket, or [Shop]
 	Receiver  int64 // a bucket, or [Shop]
 	Amount    int64 // units; fewer may end up moved after a failover
@@ -62,20 +59,17 @@ func NewID() string {
 
 // Version is an activity version as registry and journal have it.
 type Version struct {
-	Key       Key
+	Key       reservation.VersionID
 	Allocated int64 // units over all buckets, before any stock adjustment: see [Version.Total]
 	Count     int64 // buckets that it has; some may not be registered
 	StartsAt  time.Time
 	EndsAt    time.Time
 	// RetentionUntil is when its buckets' keys expire, by the clocks of their nodes.
 	RetentionUntil time.Time
-	ReadAt         time.Time  // when it was read, by the journal's clock
-	Buckets        []Bucket   // by number
-	Transfers      []Transfer // all of them and all stock adjustments, the oldest first
+	ReadAt         time.Time            // when it was read, by the journal's clock
+	Buckets        []reservation.Bucket // by number
+	Transfers      []Transfer           // all of them and all stock adjustments, the oldest first
 }
-
-// Bucket is a registered bucket.
-type Bucket = reservation.Bucket
 
 // Filter selects versions; a field that is not set matches all. Versions past their retention are
 // never selected, since their markers have expired.
@@ -88,7 +82,7 @@ type Filter struct {
 }
 
 // FilterOf selects one version.
-func FilterOf(k Key) Filter {
+func FilterOf(k reservation.VersionID) Filter {
 	return Filter{ActivityID: k.ActivityID, SKUID: k.SKUID, Version: &k.Version}
 }
 

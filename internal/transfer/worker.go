@@ -25,18 +25,11 @@ const (
 	DoneConflict     = worker.DoneHalted   // versions in which nothing is moved
 )
 
-// TaskConflict means that something else changed a version's stock, so its transfers wait.
-const TaskConflict = reservation.TaskTransferConflict
-
-// Causes of [TaskConflict].
+// Causes of [reservation.TaskTransferConflict].
 const (
 	CauseSum    = "sum"    // Σ initial + in transit is not what was allocated
 	CauseMarker = "marker" // a marker is not what a script would have written
 )
-
-// TaskStranded means that units were on their way from or to a bucket that was abandoned. No bucket
-// of the version can sell them.
-const TaskStranded = reservation.TaskTransferStranded
 
 // Tasks stores tasks for an operator.
 type Tasks interface {
@@ -147,7 +140,7 @@ func (r *cycle) judge(b Books) {
 
 // answered reports whether every server answered, in which case missing keys are really lost.
 func (b Books) answered() bool {
-	return b.problem == nil && !slices.ContainsFunc(b.Version.Buckets, func(bucket Bucket) bool { return b.Buckets[bucket.ID].Err != nil })
+	return b.problem == nil && !slices.ContainsFunc(b.Version.Buckets, func(bucket reservation.Bucket) bool { return b.Buckets[bucket.ID].Err != nil })
 }
 
 // conflict opens a task if a transfer is held up by the conflict.
@@ -164,7 +157,7 @@ func (r *cycle) conflict(b Books, cause string, err error) {
 	r.tally.Seen += len(b.Version.Transfers)
 	r.tally.Did(DoneConflict, 1)
 	for _, id := range waiting {
-		r.tally.Task(b.Version.first(), TaskConflict, cause, id)
+		r.tally.Task(b.Version.first(), reservation.TaskTransferConflict, cause, id)
 	}
 	r.tally.Skipped(b.Version.first(), fmt.Errorf("transfers of %s are not driven: %w", b.Version.first(), err))
 }
@@ -206,7 +199,7 @@ func (r *cycle) reportStranded(ctx context.Context) {
 	}
 	told := worker.NewTally()
 	for _, t := range r.stranded {
-		told.Task(t.Scope(), TaskStranded, "given_up", t.ID)
+		told.Task(t.Scope(), reservation.TaskTransferStranded, "given_up", t.ID)
 	}
 	if err := r.worker.Tasks.ReportTasks(ctx, told.Tasks()); err != nil {
 		r.tally.Failed(fmt.Errorf("report %d stranded transfers: %w", len(r.stranded), err))
@@ -307,7 +300,7 @@ func (r *cycle) moved(p Pair, s Step, o Outcome) {
 		if scope, _, damaged := p.damagedLeg(); damaged {
 			r.tally.Task(scope, reservation.TaskInvariantBroken, CauseSum, "")
 		} else {
-			r.tally.Task(p.Transfer.Key.Scope(0), TaskConflict, CauseMarker, p.Transfer.ID)
+			r.tally.Task(p.Transfer.Key.Scope(0), reservation.TaskTransferConflict, CauseMarker, p.Transfer.ID)
 		}
 		r.tally.Failed(fmt.Errorf("%s transfer %s: the script refused with %s", s.Verb, p.Transfer.ID, o.Code))
 	case o.Insufficient:

@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func reading(state string, available, reserved int64, marker transfer.Marker) transfer.Reading {
@@ -204,7 +205,7 @@ func TestConflict(t *testing.T) {
 			if !slices.Equal(before, w.numbers()) || w.state(row.ID) != transfer.Planned {
 				t.Errorf("%v became %v, the row %s", before, w.numbers(), w.state(row.ID))
 			}
-			if len(w.tasks) != 1 || w.tasks[0].Kind != transfer.TaskConflict || w.tasks[0].Cause != c.cause || !slices.Equal(w.tasks[0].Sample, []string{row.ID}) {
+			if len(w.tasks) != 1 || w.tasks[0].Kind != reservation.TaskTransferConflict || w.tasks[0].Cause != c.cause || !slices.Equal(w.tasks[0].Sample, []string{row.ID}) {
 				t.Errorf("tasks %+v", w.tasks)
 			}
 		})
@@ -246,7 +247,7 @@ func TestBucketAbandoned(t *testing.T) {
 	if a, b := w.stock(0).Available, w.stock(1).Available; a != 3 || b != 1 || w.state(other.ID) != transfer.Done || w.state(stuck.ID) != transfer.Cancelled {
 		t.Errorf("%d and %d available, states %s and %s", a, b, w.state(other.ID), w.state(stuck.ID))
 	}
-	if len(w.tasks) != 1 || w.tasks[0].Kind != transfer.TaskStranded || !slices.Equal(w.tasks[0].Sample, []string{stuck.ID}) {
+	if len(w.tasks) != 1 || w.tasks[0].Kind != reservation.TaskTransferStranded || !slices.Equal(w.tasks[0].Sample, []string{stuck.ID}) {
 		t.Errorf("tasks %+v", w.tasks)
 	}
 

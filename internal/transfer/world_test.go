@@ -27,7 +27,7 @@ type world struct {
 	testing.TB
 	store  *redisstore.Store
 	client redis.UniversalClient
-	key    transfer.Key
+	key    reservation.VersionID
 	orders map[int64]int64 // of each bucket, in PostgreSQL
 	total  int64           // the shop's, in PostgreSQL
 	tasks  []reservation.TaskReport
@@ -52,7 +52,7 @@ func newWorld(tb testing.TB, store *redisstore.Store, client redis.UniversalClie
 	for i, n := range units {
 		w.version.Allocated += n
 		w.total += n
-		w.version.Buckets = append(w.version.Buckets, transfer.Bucket{ID: int64(i), Initial: n, State: "ACTIVE"})
+		w.version.Buckets = append(w.version.Buckets, reservation.Bucket{ID: int64(i), Initial: n, State: "ACTIVE"})
 	}
 	saletest.Provision(tb, store.Writer(), w.key.Scope(0), units...)
 	return w

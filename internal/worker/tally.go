@@ -81,11 +81,6 @@ func NewTally() *Tally {
 	}
 }
 
-// RoundAge is [Tally.BatchAge].
-//
-// Deprecated: use that name.
-func (t *Tally) RoundAge() time.Duration { return t.BatchAge() }
-
 // BatchAge is how long ago the current pages were requested. Their Redis time is at most that old.
 func (t *Tally) BatchAge() time.Duration { return time.Since(t.batchBegan) }
 

@@ -12,21 +12,17 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Worker is the part that scanner, fencer and compensator share. They embed it, so its exported names are public.
+// Worker is the part that scanner, fencer and compensator share.
 type Worker struct {
 	Actor        *Actor
 	Claims       Claims
 	Pager        Pager
 	Scopes       Scopes
 	Tasks        Tasks
-	SanityChecks SanityChecks // nil: every absence is believed
+	SanityChecks SanityChecks
 	Policy       func() reservation.Policy
 	Limits       Limits
 	Start        Starter // nil: one batch after the other
-	// Deprecated: it is not asked. The Redis store yields to buyers by itself.
-	Rush func(ctx context.Context) bool
-	// Deprecated: use SanityChecks. If both are set, a case must pass both.
-	Controls SanityChecks
 
 	walk Walk
 }
@@ -61,26 +57,10 @@ type SanityChecks interface {
 
 // Controlled defers the cases that a sanity check holds back, and returns the others.
 func (w *Worker) Controlled(ctx context.Context, cases []Case, tally *Tally) []Case {
-	if w.SanityChecks == nil && w.Controls == nil {
-		return cases
-	}
-	free, held := ApplySanityChecks(ctx, w, cases, tally)
+	free, held := w.SanityChecks.Hold(ctx, cases, tally)
 	tally.Did(DoneHalted, len(held))
 	w.Actor.Defer(ctx, held, tally)
 	return free
-}
-
-// ApplySanityChecks separates the cases that pass the worker's sanity checks from those that one holds back.
-func ApplySanityChecks(ctx context.Context, w *Worker, cases []Case, tally *Tally) (free, held []Case) {
-	free = cases
-	for _, checks := range []SanityChecks{w.SanityChecks, w.Controls} {
-		if checks != nil {
-			var more []Case
-			free, more = checks.Hold(ctx, free, tally)
-			held = append(held, more...)
-		}
-	}
-	return free, held
 }
 
 // Tasks stores tasks for people.
@@ -132,8 +112,6 @@ type Workable struct {
 	Missing []reservation.Scope
 	// Abandoned and HeldMissing are lost too, but an operator has closed or holds them, so they get no task.
 	Abandoned, HeldMissing []reservation.Scope
-	// Deprecated: use Abandoned. Workers treat the scopes of both alike.
-	GivenUp []reservation.Scope
 	// Unanswered are those of Scopes and Held whose server did not answer. They may be lost.
 	Unanswered map[reservation.Scope]error
 }

@@ -359,11 +359,6 @@ func (t tally) scopesText() string {
 	return t.say(cmp.Or(texts.Clauses(parts...), texts.Say("report.none")))
 }
 
-// Steps lists what to do about the report, the most urgent first. Commands are in backquotes.
-//
-// Deprecated: the rendered reports list these steps themselves.
-func Steps(r *reconcile.Report) []string { return nextSteps(r, tallyOf(r)) }
-
 func nextSteps(r *reconcile.Report, t tally) []string {
 	var steps []string
 	for _, step := range FirstSteps(r) {

@@ -82,7 +82,7 @@ func (c *count) countAccepted(ctx context.Context) error {
 			return err
 		}
 		units := c.acceptedUnits(ctx, ids, orders)
-		refs := slices.DeleteFunc(slices.Collect(maps.Keys(units)), func(ref Ref) bool {
+		refs := slices.DeleteFunc(slices.Collect(maps.Keys(units)), func(ref reservation.Ref) bool {
 			return c.scopes[ref.Scope] == nil || c.acceptedInExpiry[ref] // a member counts once, whatever its orders say
 		})
 		for i, reply := range c.Stocks.Held(ctx, refs) {
@@ -93,14 +93,14 @@ func (c *count) countAccepted(ctx context.Context) error {
 }
 
 // acceptedUnits lists each reservation in its own scope, and in those that its orders are counted in.
-func (c *count) acceptedUnits(ctx context.Context, ids []string, orders []Order) map[Ref]acceptedUnit {
-	units := map[Ref]acceptedUnit{}
+func (c *count) acceptedUnits(ctx context.Context, ids []string, orders []Order) map[reservation.Ref]acceptedUnit {
+	units := map[reservation.Ref]acceptedUnit{}
 	for _, id := range ids {
-		units[Ref{Scope: c.accepted[id].Scope, ID: id}] = acceptedUnit{}
+		units[reservation.Ref{Scope: c.accepted[id].Scope, ID: id}] = acceptedUnit{}
 	}
 	for _, o := range orders {
 		if a := c.accepted[o.ReservationID]; a.IsEdit() && o.Status == OrderActive {
-			units[Ref{Scope: a.Scope, ID: a.Subject}] = acceptedUnit{owed: true}
+			units[reservation.Ref{Scope: a.Scope, ID: a.Subject}] = acceptedUnit{owed: true}
 		}
 	}
 	for _, k := range c.skus {
@@ -111,7 +111,7 @@ func (c *count) acceptedUnits(ctx context.Context, ids []string, orders []Order)
 		}
 		for _, o := range own {
 			if owner, _ := k.SKU.OwnerOf(o); owner != nil {
-				ref := Ref{Scope: owner.Scope, ID: o.ReservationID}
+				ref := reservation.Ref{Scope: owner.Scope, ID: o.ReservationID}
 				units[ref] = units[ref].with(o)
 			}
 		}

@@ -4,20 +4,21 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Facts returns what the registry tells the ledger about a version.
 func Facts(v Version) ledger.Version {
 	facts := ledger.Version{
 		Number: v.Number, Units: v.Allocated, Withheld: v.Booked.Withheld, Followed: v.Booked.Followed,
-		WrittenOff: v.journal.WrittenOff, RepaidInRow: v.journal.RepaidInRow, Gave: v.journal.Gave, LeftOut: v.journal.LeftOut,
-		RowServedEarlier: v.rowServedEarlier,
+		WrittenOff: v.Journal.WrittenOff, RepaidInRow: v.Journal.RepaidInRow, Gave: v.Journal.Gave, LeftOut: v.Journal.LeftOut,
+		RowServedEarlier: v.RowServedEarlier,
 	}
 	for _, b := range v.Buckets {
 		facts.Units += b.Supplied
 	}
 	if v.Kept != nil {
-		facts.Successor, facts.Kept, facts.Layout = v.Successor, *v.Kept, v.layout
+		facts.Successor, facts.Kept, facts.Layout = v.Successor, *v.Kept, v.Layout
 	}
 	return facts
 }
@@ -117,7 +118,7 @@ func (k *SKUReading) isFinal(version int64) bool {
 		return false
 	}
 	v := k.SKU.Versions[at]
-	return int64(len(v.Buckets)) == v.Count && !slices.ContainsFunc(v.Buckets, func(b Bucket) bool {
+	return int64(len(v.Buckets)) == v.Count && !slices.ContainsFunc(v.Buckets, func(b reservation.Bucket) bool {
 		switch s := k.ByName[k.SKU.Scope(v, b)]; {
 		case s != nil && s.Abandoned:
 			return false

@@ -80,7 +80,7 @@ func (c *count) takeCounts(k *skuCount, counts []OrderCount) {
 			continue
 		}
 		n.Version, n.Bucket = version.Number, max(n.Bucket, 0)
-		scope := k.SKU.SKU.Scope(version, Bucket{ID: n.Bucket})
+		scope := k.SKU.SKU.Scope(version, reservation.Bucket{ID: n.Bucket})
 		k.byScope[scope] = k.byScope[scope].plus(OrderCount{Active: n.Active}) // the others are walked
 		if t := c.scopes[scope]; t != nil {
 			t.active += n.Active
@@ -230,9 +230,9 @@ func (c *count) countOrder(k *skuCount, o Order, versionless bool) {
 // readInactive asks Redis which of the inactive orders so far hold a unit.
 func (c *count) readInactive(ctx context.Context) {
 	for page := range slices.Chunk(c.inactive, c.batch()) {
-		refs := make([]Ref, len(page))
+		refs := make([]reservation.Ref, len(page))
 		for i, o := range page {
-			refs[i] = Ref{Scope: o.scope, ID: o.ReservationID}
+			refs[i] = reservation.Ref{Scope: o.scope, ID: o.ReservationID}
 		}
 		for i, reply := range c.Stocks.Held(ctx, refs) {
 			c.scopes[page[i].scope].add(page[i].Order, reply)

@@ -51,7 +51,7 @@ type count struct {
 	inactive []inactiveOrder // whose reservations are still to be read
 
 	accepted         map[string]Acceptance // by reservation
-	acceptedInExpiry map[Ref]bool
+	acceptedInExpiry map[reservation.Ref]bool
 }
 
 // skuCount is one SKU's part of a count.
@@ -163,7 +163,7 @@ func (c *count) readRecords(ctx context.Context) error {
 
 // newCount takes the scopes' stocks as those of instant A.
 func (c *Counter) newCount(asks []Ask, frozen Frozen) *count {
-	once := &count{Counter: c, orders: frozen, scopes: map[reservation.Scope]*tally{}, accepted: map[string]Acceptance{}, acceptedInExpiry: map[Ref]bool{}}
+	once := &count{Counter: c, orders: frozen, scopes: map[reservation.Scope]*tally{}, accepted: map[string]Acceptance{}, acceptedInExpiry: map[reservation.Ref]bool{}}
 	for _, a := range asks {
 		if a.Scopes = Readable(a.Scopes); len(a.Scopes) == 0 && !a.Unregistered {
 			continue
@@ -240,8 +240,8 @@ func (c *count) readExpiry(ctx context.Context, scopes []*ScopeReading) error {
 
 // expiryPages scans reservation_expiry, and then reads the stocks again. It changes only the scopes' stocks and
 // failures, which match does not use.
-func (c *count) expiryPages(ctx context.Context, scopes []*ScopeReading) iter.Seq[[]Ref] {
-	return func(yield func([]Ref) bool) {
+func (c *count) expiryPages(ctx context.Context, scopes []*ScopeReading) iter.Seq[[]reservation.Ref] {
+	return func(yield func([]reservation.Ref) bool) {
 		requests := make([]PageRequest, 0, len(scopes))
 		for _, s := range scopes {
 			// Even if E was empty at A: the snapshot may hold orders that were reserved since.
@@ -249,9 +249,9 @@ func (c *count) expiryPages(ctx context.Context, scopes []*ScopeReading) iter.Se
 			const cameSince = 8
 			requests = append(requests, PageRequest{Scope: s.Scope, Limit: min(c.batch(), int(s.Stock.Expiry)+cameSince)})
 		}
-		var held []Ref
+		var held []reservation.Ref
 		for len(requests) > 0 {
-			var members []Ref
+			var members []reservation.Ref
 			members, requests = c.nextMembers(ctx, requests)
 			for held = append(held, members...); len(held) >= c.batch(); held = held[c.batch():] {
 				if !yield(held[:c.batch()]) {
@@ -267,7 +267,7 @@ func (c *count) expiryPages(ctx context.Context, scopes []*ScopeReading) iter.Se
 }
 
 // nextMembers reads one page for each request, and returns the requests for the pages that follow.
-func (c *count) nextMembers(ctx context.Context, requests []PageRequest) (members []Ref, next []PageRequest) {
+func (c *count) nextMembers(ctx context.Context, requests []PageRequest) (members []reservation.Ref, next []PageRequest) {
 	for i, reply := range c.Stocks.ExpiryPages(ctx, requests) {
 		scope := requests[i].Scope
 		if reply.Err != nil {
@@ -276,7 +276,7 @@ func (c *count) nextMembers(ctx context.Context, requests []PageRequest) (member
 		}
 		members = slices.Grow(members, len(reply.IDs))
 		for _, id := range reply.IDs {
-			members = append(members, Ref{Scope: scope, ID: id})
+			members = append(members, reservation.Ref{Scope: scope, ID: id})
 		}
 		if !reply.Cursor.End {
 			next = append(next, PageRequest{Scope: scope, Cursor: reply.Cursor, Limit: c.batch()})
@@ -286,7 +286,7 @@ func (c *count) nextMembers(ctx context.Context, requests []PageRequest) (member
 }
 
 // match looks up the orders of index members.
-func (c *count) match(ctx context.Context, page []Ref) error {
+func (c *count) match(ctx context.Context, page []reservation.Ref) error {
 	ids := make([]string, 0, len(page))
 	for _, m := range page {
 		if reservation.ValidateID(m.ID) == nil { // other ids cannot have an order
@@ -303,7 +303,7 @@ func (c *count) match(ctx context.Context, page []Ref) error {
 	if len(orders) == 0 { // the usual case: a member leaves the index when its order is made
 		return nil
 	}
-	here := make(map[Ref]struct{}, len(page))
+	here := make(map[reservation.Ref]struct{}, len(page))
 	for _, m := range page {
 		here[m] = struct{}{}
 	}
@@ -319,7 +319,7 @@ func (c *count) match(ctx context.Context, page []Ref) error {
 
 // meet notes that an order's reservation is in the index. An order without a version belongs to the version
 // whose index holds it.
-func (c *count) meet(k *skuCount, o Order, members map[Ref]struct{}) {
+func (c *count) meet(k *skuCount, o Order, members map[reservation.Ref]struct{}) {
 	versions := []int64{o.Version}
 	if o.Version < 0 {
 		versions = k.versions()
@@ -329,7 +329,7 @@ func (c *count) meet(k *skuCount, o Order, members map[Ref]struct{}) {
 		if owner == nil {
 			continue
 		}
-		if _, member := members[Ref{Scope: owner.Scope, ID: o.ReservationID}]; member {
+		if _, member := members[reservation.Ref{Scope: owner.Scope, ID: o.ReservationID}]; member {
 			c.scopes[owner.Scope].meet(o)
 		}
 	}

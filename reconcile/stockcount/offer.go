@@ -205,7 +205,7 @@ func whyUncounted(scope reservation.Scope, s *ScopeReading, books transfer.Books
 
 // unitsOf returns a bucket's units by registry and journal, because its own stock may be damaged: those that have
 // arrived, and those that it has once its stock adjustments are carried out.
-func unitsOf(b Bucket, books transfer.Books) (arrived, due int64) {
+func unitsOf(b reservation.Bucket, books transfer.Books) (arrived, due int64) {
 	if len(books.Version.Transfers) == 0 {
 		return b.Initial + b.Supplied, b.Initial + b.Supplied
 	}

@@ -16,7 +16,7 @@ func (k *SKUReading) OwnerOf(o Order) (owner *ScopeReading, ok bool) {
 	if !ok {
 		return nil, false
 	}
-	return k.ByName[k.SKU.Scope(version, Bucket{ID: k.bucketOf(o, version)})], true
+	return k.ByName[k.SKU.Scope(version, reservation.Bucket{ID: k.bucketOf(o, version)})], true
 }
 
 // versionOf resolves an order's version; false when it names none and there
@@ -37,7 +37,7 @@ func (k *SKUReading) versionOf(number int64) (Version, bool) {
 }
 
 func (v Version) registered(bucket int64) bool {
-	return slices.ContainsFunc(v.Buckets, func(b Bucket) bool { return b.ID == bucket })
+	return slices.ContainsFunc(v.Buckets, func(b reservation.Bucket) bool { return b.ID == bucket })
 }
 
 // unversioned reports whether only the reservation can tell the order's version.
@@ -89,7 +89,7 @@ func withPastOrders(asks []Ask) (again []Ask) {
 
 // over reports whether all buckets are past their retention.
 func (v Version) over() bool {
-	return !slices.ContainsFunc(v.Buckets, func(b Bucket) bool { return !b.Expired })
+	return !slices.ContainsFunc(v.Buckets, func(b reservation.Bucket) bool { return !b.Expired })
 }
 
 // versionSearch is an order without a version, and its candidates.
@@ -154,7 +154,7 @@ func (c *Counter) versionsByRedis(ctx context.Context, k *SKUReading, orders []v
 }
 
 func (c *Counter) hashes(ctx context.Context, queries []MemberQuery) []HeldReply {
-	refs := make([]Ref, len(queries))
+	refs := make([]reservation.Ref, len(queries))
 	for i, q := range queries {
 		refs[i] = q.Ref
 	}
@@ -182,7 +182,7 @@ func (k *SKUReading) prove(
 	var queries []MemberQuery
 	for _, o := range orders {
 		for _, v := range o.among {
-			queries = append(queries, MemberQuery{Ref{Scope: k.SKU.Scope(v, Bucket{ID: k.bucketOf(*o.Order, v)}), ID: o.ReservationID}, o.UserID, o.RequestID})
+			queries = append(queries, MemberQuery{reservation.Ref{Scope: k.SKU.Scope(v, reservation.Bucket{ID: k.bucketOf(*o.Order, v)}), ID: o.ReservationID}, o.UserID, o.RequestID})
 		}
 	}
 	replies := ask(ctx, queries)

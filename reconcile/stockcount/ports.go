@@ -37,23 +37,16 @@ type Version struct {
 	Count     int64 // buckets that the version has; some may not be registered
 	StartsAt  time.Time
 	EndsAt    time.Time // zero: not known
-	Buckets   []Bucket
+	Buckets   []reservation.Bucket
 
 	Booked    Corrections
 	Successor int64         // the version that a roll has begun after it; 0: none
 	Kept      *int64        // the units that the roll left with it; nil until the successor has the others
-	layout    ledger.Layout // as recorded for that roll
-	journal   JournalSums
+	Layout    ledger.Layout // as recorded for that roll
+	Journal   JournalSums
 
-	rowServedEarlier bool
+	RowServedEarlier bool // see [ledger.Version]
 }
-
-// LayoutField returns the layout that a version's roll has recorded, for the registry to set. It is no exported field or
-// method, because package reconcile publishes those.
-func LayoutField(v *Version) *ledger.Layout { return &v.layout }
-
-// RowServedEarlierField returns [ledger.Version].RowServedEarlier for the registry to set, like [LayoutField].
-func RowServedEarlierField(v *Version) *bool { return &v.rowServedEarlier }
 
 // Corrections is what registry and journal hold about a version's differences to the shop.
 type Corrections struct {
@@ -67,14 +60,8 @@ type Corrections struct {
 // JournalSums are further sums of a version's stock changes, which only the ledger reads: see [ledger.Version].
 type JournalSums struct{ WrittenOff, RepaidInRow, Gave, LeftOut int64 }
 
-// JournalField returns a version's sums for the registry to set, like [LayoutField].
-func JournalField(v *Version) *JournalSums { return &v.journal }
-
-// Bucket is a registered bucket.
-type Bucket = reservation.Bucket
-
 // Scope names one of the SKU's buckets.
-func (k SKU) Scope(v Version, b Bucket) reservation.Scope {
+func (k SKU) Scope(v Version, b reservation.Bucket) reservation.Scope {
 	return reservation.Scope{ActivityID: k.ActivityID, SKUID: k.SKUID, Version: v.Number, Bucket: b.ID}
 }
 
@@ -93,7 +80,7 @@ type Stocks interface {
 	Unregistered(ctx context.Context, skus []SKU) []UnregisteredReply
 	// Held says which reservations have a hash, and which still hold a unit as
 	// far as Redis knows.
-	Held(ctx context.Context, refs []Ref) []HeldReply
+	Held(ctx context.Context, refs []reservation.Ref) []HeldReply
 }
 
 // Stock is a scope's numbers at one instant. A missing number is Missing.
@@ -148,9 +135,6 @@ type PageReply struct {
 	Cursor Cursor
 	Err    error
 }
-
-// Ref names a reservation.
-type Ref = reservation.Ref
 
 // HeldReply says what a reservation's hash shows.
 type HeldReply struct {
@@ -272,7 +256,7 @@ type Members interface {
 // MemberQuery names a reservation. UserID and RequestID locate its marker and request result if the hash is
 // gone.
 type MemberQuery struct {
-	Ref
+	reservation.Ref
 	UserID    string
 	RequestID string
 }

@@ -75,7 +75,7 @@ type SoldReading struct {
 type ScopeReading struct {
 	Scope     reservation.Scope
 	Version   Version
-	Bucket    Bucket
+	Bucket    reservation.Bucket
 	Asked     bool // has a row in the report
 	Full      bool // to be read in this round
 	Sibling   bool // only its stock is read, for the version's sum

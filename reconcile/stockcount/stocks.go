@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // ReadFields fails the scopes that lack a field of meta or stock.
@@ -120,7 +122,7 @@ func (c *Counter) otherVersions(ctx context.Context, skus []SKU) ([][]Version, [
 	versions, errs := make([][]Version, len(skus)), make([]error, len(skus))
 	for i, reply := range c.Stocks.Unregistered(ctx, skus) {
 		for _, s := range reply.Scopes {
-			versions[i] = append(versions[i], Version{Number: s.Version, Count: 1, Buckets: []Bucket{{}}})
+			versions[i] = append(versions[i], Version{Number: s.Version, Count: 1, Buckets: []reservation.Bucket{{}}})
 		}
 		errs[i] = reply.Err
 	}

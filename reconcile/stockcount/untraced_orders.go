@@ -52,7 +52,7 @@ func (k *SKUReading) mayCharge(o versionSearch) bool {
 	if o.ambiguous || len(k.others) > 0 {
 		return false
 	}
-	if !newest.rowServedEarlier || newest.Kept != nil || newest.allBucketsAre(reservation.ScopePrepared) {
+	if !newest.RowServedEarlier || newest.Kept != nil || newest.allBucketsAre(reservation.ScopePrepared) {
 		return false
 	}
 
@@ -66,7 +66,7 @@ func (k *SKUReading) mayCharge(o versionSearch) bool {
 }
 
 func (v Version) allBucketsAre(state string) bool {
-	return !slices.ContainsFunc(v.Buckets, func(b Bucket) bool { return b.State != state })
+	return !slices.ContainsFunc(v.Buckets, func(b reservation.Bucket) bool { return b.State != state })
 }
 
 // charge sets the version of those orders that were made during their newest candidate, which is the same for all.
@@ -117,7 +117,7 @@ func (k *SKUReading) ordersFit(ctx context.Context, evidence RoundEvidence, roun
 }
 
 func (k *SKUReading) idOf(v Version) reservation.VersionID {
-	return k.SKU.Scope(v, Bucket{}).VersionID()
+	return k.SKU.Scope(v, reservation.Bucket{}).VersionID()
 }
 
 // UnplacedOrders lists the untraced orders that may belong to the version, and whose claims only an operator can complete.

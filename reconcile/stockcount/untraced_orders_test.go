@@ -55,7 +55,7 @@ type hashesIn struct {
 	versions map[int64]bool
 }
 
-func (h hashesIn) Held(_ context.Context, refs []Ref) (replies []HeldReply) {
+func (h hashesIn) Held(_ context.Context, refs []reservation.Ref) (replies []HeldReply) {
 	for _, ref := range refs {
 		replies = append(replies, HeldReply{There: h.versions[ref.Scope.Version]})
 	}
@@ -77,7 +77,7 @@ func TestWhenAnUntracedOrderIsChargedToTheNewestRound(t *testing.T) {
 		"the first round has its buyer": {func(s *secondRound) { s.markers = map[int64]bool{1: true} }, 1},
 		"both rounds have its hash":     {func(s *secondRound) { s.hashes = map[int64]bool{1: true, 2: true} }, unknown},
 		"Redis does not answer":         {func(s *secondRound) { s.redisErr = errors.New("down") }, unknown},
-		"each version has its own row":  {func(s *secondRound) { s.second.rowServedEarlier = false }, unknown},
+		"each version has its own row":  {func(s *secondRound) { s.second.RowServedEarlier = false }, unknown},
 		"an old bucket is only paused":  {func(s *secondRound) { s.first.Buckets[1].State = "PAUSED" }, unknown},
 		"the first round was rolled":    {func(s *secondRound) { s.first.Successor = 2 }, unknown},
 		"the second round was rolled":   {func(s *secondRound) { s.second.Kept = new(int64(25)) }, unknown},
@@ -88,8 +88,8 @@ func TestWhenAnUntracedOrderIsChargedToTheNewestRound(t *testing.T) {
 		"a version is not registered":   {func(s *secondRound) { s.reading.others = []Version{{Number: 3}} }, unknown},
 	} {
 		versions := []Version{
-			{Number: 1, Count: 2, Buckets: []Bucket{{State: "CLOSED"}, {ID: 1, State: "CLOSED"}}},
-			{Number: 2, Count: 1, Buckets: []Bucket{{State: "ACTIVE"}}, Allocated: 25, rowServedEarlier: true},
+			{Number: 1, Count: 2, Buckets: []reservation.Bucket{{State: "CLOSED"}, {ID: 1, State: "CLOSED"}}},
+			{Number: 2, Count: 1, Buckets: []reservation.Bucket{{State: "ACTIVE"}}, Allocated: 25, RowServedEarlier: true},
 		}
 		s := &secondRound{
 			reading: NewReading(SKU{Versions: versions}), first: &versions[0], second: &versions[1],

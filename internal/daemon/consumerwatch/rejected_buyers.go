@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -278,8 +279,8 @@ func fromBothEnds(claims []pgstore.RecentClaim) []pgstore.RecentClaim {
 // unexplained drops the rejections for which a healthy shop has a reason: the buyer has an order for the SKU, or its stock
 // row has run out.
 func (d *Detector) unexplained(ctx context.Context, id string, rejections []rejection) ([]rejection, error) {
-	buyerOf := func(r rejection) pgstore.SKUBuyer { return pgstore.SKUBuyer{SKUID: r.Scope.SKUID, UserID: r.userID} }
-	buyers := map[pgstore.SKUBuyer]bool{}
+	buyerOf := func(r rejection) worker.SKUBuyer { return worker.SKUBuyer{SKUID: r.Scope.SKUID, UserID: r.userID} }
+	buyers := map[worker.SKUBuyer]bool{}
 	versions := map[reservation.VersionID]bool{}
 
 	for _, r := range rejections {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stock/readiness"
@@ -98,7 +99,7 @@ func stillJudged(
 		id := r.Scope.VersionID()
 		s, isOpen := sales[id]
 
-		justStarted := sells[id] && s.holders+s.blocked+s.returned <= 0 && time.Since(r.StartsAt) < readiness.Lead
+		justStarted := sells[id] && s.holders+s.blocked+s.returned <= 0 && time.Since(r.StartsAt) < gatewayreport.Lead
 		if justStarted || (hasTask[r.Scope.Tag()] && (sells[id] || !isOpen)) {
 			judged[id] = true
 		}
@@ -107,7 +108,7 @@ func stillJudged(
 	return judged
 }
 
-// salesToJudge returns the sales that start within [readiness.Lead], and the given ones of those that are on.
+// salesToJudge returns the sales that start within [gatewayreport.Lead], and the given ones of those that are on.
 func (m *Monitor) salesToJudge(
 	ctx context.Context, registered []pgstore.RegisteredScope, on inspect.Sources, started map[reservation.VersionID]bool,
 ) []readiness.Sale {
@@ -121,7 +122,7 @@ func (m *Monitor) salesToJudge(
 	var soon []reservation.Scope
 	var activities []string
 	for _, r := range registered {
-		if _, isOn := snapshots[r.Scope]; !isOn && !r.EndedBy(now) && r.StartsAt.Sub(now) <= readiness.Lead {
+		if _, isOn := snapshots[r.Scope]; !isOn && !r.EndedBy(now) && r.StartsAt.Sub(now) <= gatewayreport.Lead {
 			wanted[r.Scope.VersionID()] = true
 			soon = append(soon, r.Scope)
 			activities = append(activities, r.Scope.ActivityID)

@@ -84,7 +84,7 @@ func (g *Gateway) DeliverAll(ctx context.Context, faults Faults, delays Delays, 
 // timedOut is how a gateway sees sends whose answer it did not get.
 func timedOut(results []rocketmq.SendResult) []rocketmq.SendResult {
 	for i := range results {
-		results[i].Outcome, results[i].Position, results[i].Cause = rocketmq.Unknown, "", rocketmq.CauseSendTimeout
+		results[i].Outcome, results[i].Position, results[i].Cause = reservation.SendUnknown, "", rocketmq.CauseSendTimeout
 	}
 	return results
 }
@@ -94,7 +94,7 @@ func timedOut(results []rocketmq.SendResult) []rocketmq.SendResult {
 func (g *Gateway) acknowledged(rs []reservation.Reservation) []rocketmq.SendResult {
 	results := make([]rocketmq.SendResult, len(rs))
 	for i, r := range rs {
-		results[i] = rocketmq.SendResult{MessageID: r.MessageID, Outcome: rocketmq.Stored}
+		results[i] = rocketmq.SendResult{MessageID: r.MessageID, Outcome: reservation.SendStored}
 		if position := g.position.Load(); position != nil {
 			results[i].Position = *position
 		}
@@ -109,7 +109,7 @@ func (g *Gateway) sendLater(after time.Duration, rs []reservation.Reservation, p
 		for {
 			var unavailable []reservation.Reservation
 			for i, result := range g.send(ctx, left, properties) {
-				if result.Outcome == rocketmq.Unavailable {
+				if result.Outcome == reservation.SendUnavailable {
 					unavailable = append(unavailable, left[i])
 				}
 			}

@@ -354,7 +354,7 @@ type lossySender struct{}
 func (lossySender) Send(_ context.Context, messages []rocketmq.Outgoing) []rocketmq.SendResult {
 	results := make([]rocketmq.SendResult, len(messages))
 	for i, m := range messages {
-		results[i] = rocketmq.SendResult{MessageID: m.MessageID, Outcome: rocketmq.Unavailable, Cause: rocketmq.CauseBrokerBusy, Err: errors.New("busy")}
+		results[i] = rocketmq.SendResult{MessageID: m.MessageID, Outcome: reservation.SendUnavailable, Cause: rocketmq.CauseBrokerBusy, Err: errors.New("busy")}
 	}
 	return results
 }

@@ -128,7 +128,7 @@ func (g *Gateway) send(ctx context.Context, reservations []reservation.Reservati
 	for i, r := range reservations {
 		body, err := reservation.NewOrderMessage(r).Marshal()
 		if err != nil {
-			results[i] = rocketmq.SendResult{MessageID: r.MessageID, Outcome: rocketmq.Refused, Err: err}
+			results[i] = rocketmq.SendResult{MessageID: r.MessageID, Outcome: reservation.SendRefused, Err: err}
 			continue
 		}
 		messages = append(messages, rocketmq.Outgoing{MessageID: r.MessageID, Body: body, Properties: properties})
@@ -136,7 +136,7 @@ func (g *Gateway) send(ctx context.Context, reservations []reservation.Reservati
 	}
 	for k, result := range g.Sender.Send(ctx, messages) {
 		results[sent[k]] = result
-		if result.Outcome == rocketmq.Stored && result.Position != "" {
+		if result.Outcome == reservation.SendStored && result.Position != "" {
 			g.position.Store(&result.Position)
 		}
 	}

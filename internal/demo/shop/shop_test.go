@@ -121,7 +121,7 @@ func (s sureSender) Send(ctx context.Context, messages []rocketmq.Outgoing) []ro
 		var left []rocketmq.Outgoing
 		var at []int
 		for i, result := range results {
-			if result.Outcome == rocketmq.Unavailable || result.Outcome == rocketmq.Unknown {
+			if result.Outcome == reservation.SendUnavailable || result.Outcome == reservation.SendUnknown {
 				left, at = append(left, messages[i]), append(at, i)
 				s.t.Logf("%s is sent again: %s, %v", result.MessageID, result.Cause, result.Err)
 			}

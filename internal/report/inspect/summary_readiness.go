@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stock/readiness"
 	"github.com/seckill/reconciler/internal/stores"
@@ -96,7 +97,7 @@ func (f *facts) upcomingActivities() [][]readiness.Sale {
 
 	sales := slices.DeleteFunc(readiness.SalesOf(buckets), func(s readiness.Sale) bool { return s.Started || !f.covers(s.VersionID) })
 
-	within := readiness.Lead
+	within := gatewayreport.Lead
 	switch {
 	case f.WithNextSale && f.Only != nil:
 		within = math.MaxInt64
@@ -114,12 +115,12 @@ var notifyingChecks = map[string]struct{ kind, cause string }{
 	readiness.Version:   {kind: "never_sells"},
 }
 
-// unreadySales returns what will turn buyers away within [readiness.Lead].
+// unreadySales returns what will turn buyers away within [gatewayreport.Lead].
 func (f *facts) unreadySales() (all []symptom) {
 	for _, report := range f.upcoming {
 		for _, found := range report.Findings {
 			as, notifies := notifyingChecks[found.Check]
-			if !notifies || found.State != readiness.NotReady || !found.Sale.StartsWithin(readiness.Lead, f.now) {
+			if !notifies || found.State != readiness.NotReady || !found.Sale.StartsWithin(gatewayreport.Lead, f.now) {
 				continue
 			}
 

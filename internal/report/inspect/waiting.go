@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
@@ -25,7 +26,7 @@ const (
 type Waits struct {
 	Redis    worker.Pager
 	Orders   worker.Claims
-	Messages fencer.Messages // nil: RocketMQ is not asked
+	Messages earlyrecovery.Messages // nil: RocketMQ is not asked
 	Config   config.Config
 }
 
@@ -95,7 +96,7 @@ func withWaiting(groups []reconcile.Waiting, in reservation.Input) []reconcile.W
 
 type noMessages struct{}
 
-// Gather is part of [fencer.Messages].
+// Gather is part of [earlyrecovery.Messages].
 func (noMessages) Gather(context.Context, int64, []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
@@ -52,7 +53,7 @@ func TestLocalOrderTimesShiftNothing(t *testing.T) {
 		s.buy("ann", "PAID", 2*time.Second)
 		s.buy("bob", "PAID", 2*time.Second)
 		s.sql(`UPDATE shop.orders SET created_at = created_at + $1::interval`, zone)
-		check := func(claims string, longest salereport.Count, timed int) {
+		check := func(claims string, longest figures.Count, timed int) {
 			got, soldOut := s.report(), 0
 			for _, e := range got.Timeline.Events {
 				if strings.Contains(e.What.EN, "sold out") {

@@ -144,7 +144,7 @@ func known(n *int64) int64 {
 func (c *comparer) compare(ctx context.Context, versions []*version) error {
 	filter := versions[0].Selection()
 	if len(versions) > 1 {
-		filter = reconcile.Filter{ActivityID: filter.ActivityID}
+		filter = reservation.Selection{ActivityID: filter.ActivityID}
 	}
 	wanted := map[reservation.VersionID]bool{}
 	for _, v := range versions {

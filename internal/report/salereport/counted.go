@@ -29,7 +29,7 @@ type counted struct {
 	SharedRow *figures.Row `json:"shared_row,omitempty"`
 }
 
-func (c *counted) orders() Count { return c.Buyers.Ordered + c.Buyers.Cancelled }
+func (c *counted) orders() figures.Count { return c.Buyers.Ordered + c.Buyers.Cancelled }
 
 // reclassify counts as refused the buyers that an earlier release stored as released, because the shop gave no reason.
 func (c *counted) reclassify() {
@@ -37,7 +37,7 @@ func (c *counted) reclassify() {
 	for reason, n := range b.ReleasedBy {
 		if figures.IsRefusal(reason) {
 			delete(b.ReleasedBy, reason)
-			b.Add(Buyers{Refused: n, Released: -n, RefusedBy: map[string]Count{reason: n}})
+			b.Add(figures.Buyers{Refused: n, Released: -n, RefusedBy: map[string]figures.Count{reason: n}})
 		}
 	}
 }
@@ -51,14 +51,14 @@ func (v *version) count() {
 			readAt[b.Scope.Bucket] = stock.TimeMS
 			v.numbers.add(numbersOf(stock))
 		} else if b.ConfirmedAt.IsZero() { // it was never opened
-			c.Units.Left += Count(b.Initial)
+			c.Units.Left += figures.Count(b.Initial)
 		}
 	}
-	c.Units.Left += Count(v.numbers.available)
+	c.Units.Left += figures.Count(v.numbers.available)
 	if v.moving { // units on their way are unsold too
 		c.Units.Left, c.InMotion = c.Units.Left+v.notInRedis(), true
 	}
-	c.Daemon.Released, c.Daemon.Returned = Count(v.numbers.released), Count(v.numbers.returned)
+	c.Daemon.Released, c.Daemon.Returned = figures.Count(v.numbers.released), figures.Count(v.numbers.returned)
 	v.checkClock()
 	var all []Purchase
 	for _, id := range slices.Sorted(maps.Keys(v.found)) {
@@ -143,9 +143,9 @@ func (c *counted) countPurchase(p Purchase, f *found) {
 	}
 }
 
-func withOneMore(reasons map[string]Count, reason string) map[string]Count {
+func withOneMore(reasons map[string]figures.Count, reason string) map[string]figures.Count {
 	if reasons == nil {
-		reasons = map[string]Count{}
+		reasons = map[string]figures.Count{}
 	}
 	reasons[reason]++
 	return reasons
@@ -161,12 +161,12 @@ func (c *counted) countOrder(o pgstore.SaleOrder, at time.Time) {
 		return
 	case o.Paid == nil:
 	case *o.Paid:
-		c.Units.Paid += Count(o.Active)
+		c.Units.Paid += figures.Count(o.Active)
 	default:
-		c.Units.Unpaid += Count(o.Active)
+		c.Units.Unpaid += figures.Count(o.Active)
 	}
 	c.Buyers.Ordered++
-	c.Units.Sold += Count(o.Active)
+	c.Units.Sold += figures.Count(o.Active)
 	if !at.IsZero() {
 		c.Sales = append(c.Sales, Step{at, o.Active})
 	}
@@ -177,7 +177,7 @@ func (c *counted) countResent(p Purchase, m reservation.Member) {
 	switch {
 	case p.Outcome != Ordered:
 	case m.Missing:
-		c.Daemon.ResentOrdered = Unknown
+		c.Daemon.ResentOrdered = figures.Unknown
 	case m.Reservation.SendCount+m.Reservation.ResendCount > 0:
 		c.Daemon.ResentOrdered = figures.Sum(c.Daemon.ResentOrdered, 1)
 	}
@@ -207,21 +207,21 @@ func placesWithoutOrder(all []Purchase) (places []int) {
 }
 
 // reservations counts those that took a unit.
-func (c *counted) reservations() Count {
+func (c *counted) reservations() figures.Count {
 	b := c.Buyers
 	return figures.Sum(b.Ordered, b.Cancelled, b.Refused, b.Released, b.Waiting)
 }
 
 // soldBeyond counts the active orders that were reserved after so many other reservations. Without the units that came
 // back, their buyers would have been told "sold out".
-func (c *counted) soldBeyond(units Count) Count {
+func (c *counted) soldBeyond(units figures.Count) figures.Count {
 	all := c.reservations()
-	if all == Unknown || all-c.Buyers.Ordered != Count(len(c.NotOrdered)) { // release 0.3.0 stored no places
+	if all == figures.Unknown || all-c.Buyers.Ordered != figures.Count(len(c.NotOrdered)) { // release 0.3.0 stored no places
 		return c.Daemon.SoldAgain
 	}
 	first := min(max(units, 0), all)
 	before, _ := slices.BinarySearch(c.NotOrdered, int(first))
-	return all - first - Count(len(c.NotOrdered)-before)
+	return all - first - figures.Count(len(c.NotOrdered)-before)
 }
 
 // withOrdersOf brings a stored count up to date with orders that were read after Redis lost the sale. If there are fewer
@@ -237,19 +237,19 @@ func (c *counted) withOrdersOf(now *counted) counted {
 		}
 		now = new(*c)
 		now.Buyers.Ordered, now.Buyers.Cancelled = c.Buyers.Ordered-since, c.Buyers.Cancelled+since
-		now.Units.Sold, now.Units.Paid, now.Units.Unpaid = c.Units.Sold-since, Unknown, Unknown
+		now.Units.Sold, now.Units.Paid, now.Units.Unpaid = c.Units.Sold-since, figures.Unknown, figures.Unknown
 	}
 	u, b := &updated.Units, &updated.Buyers
 	u.Sold, u.Paid, u.Unpaid, updated.Sales = now.Units.Sold, now.Units.Paid, now.Units.Unpaid, now.Sales
 	b.Ordered, b.Cancelled = now.Buyers.Ordered, now.Buyers.Cancelled
 	u.HeldByCancelled = figures.Sum(u.HeldByCancelled, c.Units.Sold-u.Sold)
 	switch {
-	case now.orders() > c.orders(), u.HeldByCancelled < 0 && u.HeldByCancelled != Unknown: // it sold after it was stored
+	case now.orders() > c.orders(), u.HeldByCancelled < 0 && u.HeldByCancelled != figures.Unknown: // it sold after it was stored
 		updated.forgetRedis()
 	case b.Ordered != c.Buyers.Ordered: // only Redis knew which of these the cancelled orders were
-		updated.NotOrdered, updated.Daemon.SoldAgain = nil, Unknown
+		updated.NotOrdered, updated.Daemon.SoldAgain = nil, figures.Unknown
 		if c.Daemon.ResentOrdered != 0 {
-			updated.Daemon.ResentOrdered = Unknown
+			updated.Daemon.ResentOrdered = figures.Unknown
 		}
 	}
 	return updated
@@ -260,17 +260,17 @@ func (c *counted) finish(hasPaid bool) {
 	c.Sales = thinned(c.Sales)
 	slices.Sort(c.WaitsMS)
 	if !hasPaid {
-		c.Units.Paid, c.Units.Unpaid = Unknown, Unknown
+		c.Units.Paid, c.Units.Unpaid = figures.Unknown, figures.Unknown
 	}
 }
 
 // forgetRedis marks what the orders alone do not tell. Claims do not fill the gap: some name no sale, and a purge deletes them.
 func (c *counted) forgetRedis() {
-	for _, n := range []*Count{
+	for _, n := range []*figures.Count{
 		&c.Units.HeldByCancelled, &c.Units.HeldForWaiting, &c.Units.Left,
 		&c.Buyers.Refused, &c.Buyers.Released, &c.Buyers.Waiting, &c.Buyers.Unexplained, &c.Buyers.TurnedAway,
 		&c.Daemon.ResentOrdered, &c.Daemon.Released, &c.Daemon.Returned, &c.Daemon.SoldAgain,
 	} {
-		*n = Unknown
+		*n = figures.Unknown
 	}
 }

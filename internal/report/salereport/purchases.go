@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -184,13 +185,13 @@ func (v *version) meet(ref reservation.Ref) *found {
 
 // readIndexes meets the undecided reservations. Each round trip reads about a page of them.
 func (r *Reader) readIndexes(ctx context.Context, versions []*version) error {
-	var requests []reconcile.PageRequest
+	var requests []stockcount.PageRequest
 	byID := map[reservation.VersionID]*version{}
 	for _, v := range versions {
 		v.found, byID[v.VersionID] = map[string]*found{}, v
 		for i, b := range v.buckets {
 			if v.stocks[i].Expiry > 0 {
-				requests = append(requests, reconcile.PageRequest{Scope: b.Scope})
+				requests = append(requests, stockcount.PageRequest{Scope: b.Scope})
 			}
 		}
 	}
@@ -210,7 +211,7 @@ func (r *Reader) readIndexes(ctx context.Context, versions []*version) error {
 				byID[scope.VersionID()].meet(reservation.Ref{Scope: scope, ID: id})
 			}
 			if !reply.Cursor.End {
-				requests = append(requests, reconcile.PageRequest{Scope: scope, Cursor: reply.Cursor})
+				requests = append(requests, stockcount.PageRequest{Scope: scope, Cursor: reply.Cursor})
 			}
 		}
 	}
@@ -228,7 +229,7 @@ func (r *Reader) readPurchases(ctx context.Context, versions []*version) error {
 	}
 	var searched []*version
 	for _, v := range versions {
-		v.counted.Buyers.TurnedAway = Unknown
+		v.counted.Buyers.TurnedAway = figures.Unknown
 		if v.sku.everyRequest || v.missesSome() {
 			if err := r.readRequests(ctx, v); err != nil {
 				return err

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/texts"
@@ -164,7 +165,7 @@ func (r *Reader) countClaimedReasons(ctx context.Context, lost []*version) error
 		return nil
 	}
 
-	buyers := map[reservation.VersionID]*Buyers{}
+	buyers := map[reservation.VersionID]*figures.Buyers{}
 	for _, v := range lost {
 		buyers[v.VersionID] = &v.counted.Buyers
 	}

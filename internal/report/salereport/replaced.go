@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/seckill/reconciler/internal/report/figures"
 )
 
 // versionHistory says when an activity's versions became current, and when its buckets were closed.
@@ -64,7 +66,7 @@ func (s *skuReading) retracted(v *version) bool {
 // isDropped reports whether v is retracted, and none of its units is sold, held or unexplained.
 func (s *skuReading) isDropped(v *version, c *counted) bool {
 	u := c.Units
-	untouched := c.orders() == 0 && u.SoldWithoutOrder == 0 && (u.Left == v.units() || u.Left == Unknown)
+	untouched := c.orders() == 0 && u.SoldWithoutOrder == 0 && (u.Left == v.units() || u.Left == figures.Unknown)
 
 	return untouched && s.retracted(v)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -22,7 +23,7 @@ func TestAReplacedVersionThatNeverSoldIsNotOffered(t *testing.T) {
 	corrected := kept
 	corrected.Version++
 	saletest.Open(t, s.owner, s.db, s.scripts, corrected, 40)
-	want := func(when, sku string, units salereport.Count) {
+	want := func(when, sku string, units figures.Count) {
 		t.Helper()
 		report, err := s.reader.Read(t.Context(), salereport.Query{ActivityID: kept.ActivityID, SKUID: sku, CompareFor: time.Nanosecond})
 		s.must(err)
@@ -36,7 +37,7 @@ func TestAReplacedVersionThatNeverSoldIsNotOffered(t *testing.T) {
 		created, starts, ends int // of the first version, in minutes from now
 		state                 string
 		secondIsCurrent       bool
-		kept, omitted         salereport.Count
+		kept, omitted         figures.Count
 	}{
 		{"closed before the start", -30, 10, 20, "CLOSED", true, 40, 0},
 		{"superseded before the start", -30, 10, 20, "ACTIVE", true, 40, 0},
@@ -68,7 +69,7 @@ func TestASKUClosedBeforeItsStartIsNotOffered(t *testing.T) {
 	closeSKU := func() {
 		s.must(registry.SetScopeState(t.Context(), []reservation.Scope{s.scope}, reservation.ScopeClosed, "ann", "not in the list"))
 	}
-	want := func(when string, units salereport.Count) {
+	want := func(when string, units figures.Count) {
 		t.Helper()
 		report, err := s.reader.Read(t.Context(), salereport.Query{ActivityID: s.scope.ActivityID, CompareFor: time.Nanosecond})
 		s.must(err)

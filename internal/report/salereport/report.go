@@ -42,56 +42,43 @@ type SKU struct {
 
 // Figures are the numbers of a version, of a SKU, or of all SKUs.
 type Figures struct {
-	Units  Units  `json:"units"`
-	Buyers Buyers `json:"buyers"`
-	Waits  Waits  `json:"waits"`
-	Daemon Daemon `json:"daemon"`
-	Sales  []Step `json:"sales"` // the active orders, by when they were made
+	Units  figures.Units  `json:"units"`
+	Buyers figures.Buyers `json:"buyers"`
+	Waits  Waits          `json:"waits"`
+	Daemon Daemon         `json:"daemon"`
+	Sales  []Step         `json:"sales"` // the active orders, by when they were made
 }
-
-// The parts that a sale report shares with the console.
-type (
-	// Units accounts for every unit.
-	Units = figures.Units
-	// Buyers accounts for every reservation.
-	Buyers = figures.Buyers
-	// Count is a number that may be [Unknown].
-	Count = figures.Count
-)
-
-// Unknown is a number that was not recorded, or not asked for.
-const Unknown = figures.Unknown
 
 // Adjustment is a change of a SKU's stock, with its reason.
 type Adjustment struct {
-	Version int64     `json:"activity_version"`
-	Kind    string    `json:"kind"`  // stock adjustment, withheld, followed or carried
-	Units   Count     `json:"units"` // below zero if they left the sale
-	Actor   string    `json:"actor"`
-	Reason  string    `json:"reason"`
-	Last    time.Time `json:"last_at"`
+	Version int64         `json:"activity_version"`
+	Kind    string        `json:"kind"`  // stock adjustment, withheld, followed or carried
+	Units   figures.Count `json:"units"` // below zero if they left the sale
+	Actor   string        `json:"actor"`
+	Reason  string        `json:"reason"`
+	Last    time.Time     `json:"last_at"`
 }
 
 // Waits are the times from a reservation to its order.
 type Waits struct {
-	Orders    Count `json:"orders"` // of which both times are known
-	MedianMS  Count `json:"median_ms"`
-	P99MS     Count `json:"p99_ms"`
-	LongestMS Count `json:"longest_ms"`
+	Orders    figures.Count `json:"orders"` // of which both times are known
+	MedianMS  figures.Count `json:"median_ms"`
+	P99MS     figures.Count `json:"p99_ms"`
+	LongestMS figures.Count `json:"longest_ms"`
 }
 
 // Daemon is what the daemon did, and what people decided.
 type Daemon struct {
-	ResentOrdered Count `json:"resent_ordered"` // active orders whose message it had sent again
-	Released      Count `json:"units_released"`
-	Returned      Count `json:"units_returned"` // of cancelled orders, also to a later version
+	ResentOrdered figures.Count `json:"resent_ordered"` // active orders whose message it had sent again
+	Released      figures.Count `json:"units_released"`
+	Returned      figures.Count `json:"units_returned"` // of cancelled orders, also to a later version
 	// SoldAgain counts the active orders that were reserved after every unit of the SKU had been taken once.
-	SoldAgain Count `json:"units_sold_again"`
-	Repairs   Count `json:"repairs"`
-	Decided   Count `json:"decided_by_people"`
+	SoldAgain figures.Count `json:"units_sold_again"`
+	Repairs   figures.Count `json:"repairs"`
+	Decided   figures.Count `json:"decided_by_people"`
 	// Restored counts the lost reservations that were rebuilt from their orders. Reservations that Redis lost before
 	// they had an order left no record, so their buyers are in no figure.
-	Restored Count `json:"reservations_restored"`
+	Restored figures.Count `json:"reservations_restored"`
 }
 
 // Step is a number of orders that were made since the step before.

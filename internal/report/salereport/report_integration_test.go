@@ -18,16 +18,18 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
-const unknown = salereport.Unknown
+const unknown = figures.Unknown
 
 func TestEveryUnitAndBuyerIsCounted(t *testing.T) {
 	t.Parallel()
@@ -45,10 +47,10 @@ func TestEveryUnitAndBuyerIsCounted(t *testing.T) {
 		s.must(s.reader.Postgres.Audit(t.Context(), entry))
 	}
 	want := salereport.Figures{
-		Units: salereport.Units{Offered: 6, Sold: 4, Paid: 3, Unpaid: 1, HeldByCancelled: 1, HeldForWaiting: 1},
-		Buyers: salereport.Buyers{
+		Units: figures.Units{Offered: 6, Sold: 4, Paid: 3, Unpaid: 1, HeldByCancelled: 1, HeldForWaiting: 1},
+		Buyers: figures.Buyers{
 			Queued: 11, Ordered: 4, Cancelled: 2, Refused: 3, Released: 1, Waiting: 1, TurnedAway: unknown,
-			RefusedBy: map[string]salereport.Count{"risk_control": 2, "NO_ADDRESS": 1}, ReleasedBy: map[string]salereport.Count{"message_lost": 1},
+			RefusedBy: map[string]figures.Count{"risk_control": 2, "NO_ADDRESS": 1}, ReleasedBy: map[string]figures.Count{"message_lost": 1},
 		},
 		Waits:  salereport.Waits{Orders: 5, MedianMS: 300, P99MS: 40_000, LongestMS: 40_000},
 		Daemon: salereport.Daemon{ResentOrdered: 1, Released: 4, Returned: 1, SoldAgain: 3, Repairs: 2, Decided: 1, Restored: 1},
@@ -87,7 +89,7 @@ func TestARemainderIsNeverSpread(t *testing.T) {
 	s.sql(`DELETE FROM shop.orders WHERE user_id = 'bob'`)
 	s.must(s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "available", -2).Err())
 	got := s.report()
-	same(t, "the units", salereport.Units{Offered: 10, Sold: 1, Left: 6, Unexplained: 3, Paid: 1}, got.Total.Units)
+	same(t, "the units", figures.Units{Offered: 10, Sold: 1, Left: 6, Unexplained: 3, Paid: 1}, got.Total.Units)
 	if b := got.Total.Buyers; b.Queued != 2 || b.Unexplained != 1 || got.Verdict != reconcile.VerdictDrift {
 		t.Errorf("%s: %+v", got.Verdict, b)
 	}
@@ -156,7 +158,7 @@ func TestOrdersCountAfterRedisHasLostTheSale(t *testing.T) {
 	s.wantStored(1)
 	s.loseKeys()
 	s.sql(`SELECT shop.cancel_order('o-bob')`)
-	want := salereport.Units{Offered: 5, Sold: 2, HeldByCancelled: 1, Left: 2, Unpaid: 2}
+	want := figures.Units{Offered: 5, Sold: 2, HeldByCancelled: 1, Left: 2, Unpaid: 2}
 	if got := s.report(); got.Final || got.Total.Units != want || got.Total.Buyers.Cancelled != 1 {
 		t.Errorf("before the daemon has looked: %+v", got)
 	}
@@ -190,7 +192,7 @@ func TestWhatTheShopSoldItselfIsNotWithdrawn(t *testing.T) {
 			s.adjustment("", 4, "delivery 4711")
 			s.adjustment(kind, -2, "staff")
 			s.sql(`UPDATE shop.stock SET sold = sold + 2`)
-			want := salereport.Units{Offered: 10, Added: 4, Withdrawn: 2, SoldWithoutOrder: 2, Left: 12}
+			want := figures.Units{Offered: 10, Added: 4, Withdrawn: 2, SoldWithoutOrder: 2, Left: 12}
 			got := s.report()
 			same(t, "the units", want, got.Total.Units)
 			same(t, "the supplies", []salereport.Adjustment{{Kind: "supply", Units: 4, Reason: "delivery 4711"}, {Kind: string(kind), Units: -2, Reason: "staff"}},
@@ -318,7 +320,7 @@ func TestWhatWasNotRecordedIsUnknown(t *testing.T) {
 	s.forget()
 	s.wantStored(0)
 	got := s.report()
-	same(t, "the units", salereport.Units{
+	same(t, "the units", figures.Units{
 		Offered: 6, Sold: 4, Paid: 3, Unpaid: 1, HeldByCancelled: unknown, HeldForWaiting: unknown, Left: unknown, Unexplained: unknown,
 	}, got.Total.Units)
 	if b := got.Total.Buyers; b.Ordered != 4 || b.Cancelled != 2 || b.Queued != unknown || b.Released != unknown || got.Verdict != salereport.NotCompared || len(got.Unread) > 0 {
@@ -326,8 +328,8 @@ func TestWhatWasNotRecordedIsUnknown(t *testing.T) {
 	}
 
 	// Rita's claim names no version, and only Redis had Uma's reason.
-	same(t, "the refusals", map[string]salereport.Count{"risk_control": 1, "release_pending": 1}, got.Total.Buyers.RefusedBy)
-	same(t, "the releases", map[string]salereport.Count{"message_lost": 1}, got.Total.Buyers.ReleasedBy)
+	same(t, "the refusals", map[string]figures.Count{"risk_control": 1, "release_pending": 1}, got.Total.Buyers.RefusedBy)
+	same(t, "the releases", map[string]figures.Count{"message_lost": 1}, got.Total.Buyers.ReleasedBy)
 }
 
 func TestRolledUnitsAreOfferedOnce(t *testing.T) {
@@ -346,7 +348,7 @@ func TestRolledUnitsAreOfferedOnce(t *testing.T) {
 			saletest.Open(t, s.owner, s.db, s.scripts, s.scope, 8)
 			s.buy("dora", "PAID", time.Second)
 			s.sql(`UPDATE shop.orders SET status = 'CANCELLED' WHERE user_id = 'bob'`) // and this one stays behind
-			want := salereport.Units{Offered: 10, Sold: 2, Paid: 2, HeldByCancelled: 1, Left: 7}
+			want := figures.Units{Offered: 10, Sold: 2, Paid: 2, HeldByCancelled: 1, Left: 7}
 			same(t, "the units", want, s.report().Total.Units)
 
 			s.wantStored(1)
@@ -372,7 +374,7 @@ func TestUnitsThatFollowARollAreNotAdded(t *testing.T) {
 	s.must(operator.Postgres.BeginAdjustment(t.Context(), request, []transfer.Transfer{{
 		ID: "row", Key: request.Key, Donor: transfer.Shop, Amount: 1, Booked: 1, State: transfer.Out, RequestID: request.ID, Kind: transfer.Carried,
 	}}, pgstore.Backing{}))
-	want := salereport.Units{Offered: 10, Sold: 1, Left: 9, Paid: 1}
+	want := figures.Units{Offered: 10, Sold: 1, Left: 9, Paid: 1}
 	same(t, "while the unit is on its way", want, s.report().Total.Units)
 	s.must(operator.Redis.MoveUnits(t.Context(), []transfer.Move{{Scope: s.scope, TransferID: "row", Leg: transfer.LegIn, Target: 1}})[0].Err)
 	same(t, "the units", want, s.report().Total.Units)
@@ -394,7 +396,7 @@ func TestWhatARollFindsInTheShopsRowIsAdded(t *testing.T) {
 	s.sql(`UPDATE seckill.scope SET state = 'CLOSED'; UPDATE seckill.scope_allocation SET successor = 2, moved_at = now(), kept = 1; UPDATE shop.stock SET total = sold`)
 	s.scope.Version = 2
 	saletest.Open(t, s.owner, s.db, s.scripts, s.scope, 14) // the row had 15
-	same(t, "the units", salereport.Units{Offered: 10, Added: 5, Sold: 1, Left: 14, Paid: 1}, s.report().Total.Units)
+	same(t, "the units", figures.Units{Offered: 10, Added: 5, Sold: 1, Left: 14, Paid: 1}, s.report().Total.Units)
 }
 
 func TestPaymentsAreUnknownUnlessTheViewTells(t *testing.T) {
@@ -404,7 +406,7 @@ func TestPaymentsAreUnknownUnlessTheViewTells(t *testing.T) {
 	_, err := migrations.InstallEvidence(t.Context(), s.owner, `SELECT reservation_id, order_id, request_id, activity_id, sku_id,
 		activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at FROM shop.orders`)
 	s.must(err)
-	same(t, "the units", salereport.Units{Offered: 10, Sold: 1, Left: 9, Paid: unknown, Unpaid: unknown}, s.report().Total.Units)
+	same(t, "the units", figures.Units{Offered: 10, Sold: 1, Left: 9, Paid: unknown, Unpaid: unknown}, s.report().Total.Units)
 }
 
 // A shard of the wrong type shows whether the request results were read.
@@ -491,7 +493,7 @@ func TestAcceptedDifferencesAreListed(t *testing.T) {
 	s.must(err)
 	accepted := report.Findings[0].Difference()
 	accepted.By, accepted.Reason = "olga", "a gift"
-	s.must(s.readerAs("seckill_operator").Postgres.Accept(t.Context(), []reconcile.Acceptance{accepted}))
+	s.must(s.readerAs("seckill_operator").Postgres.Accept(t.Context(), []stockcount.Acceptance{accepted}))
 	got := s.report()
 	same(t, "the accepted differences", []salereport.Accepted{{Check: accepted.Check, By: "olga", Reason: "a gift", Count: 1}},
 		got.SKUs[0].Versions[0].Reconciliation.Accepted, cmpopts.IgnoreFields(salereport.Accepted{}, "Message"))

@@ -14,13 +14,13 @@ const kindReplaced = "replaced"
 // round is the versions of a SKU that rolls have joined. Each `scope create` begins another.
 type round struct {
 	last     *version
-	units    Units
-	returned Count // units of cancelled orders that went back on sale
-	opened   bool  // gateways were sent to it
+	units    figures.Units
+	returned figures.Count // units of cancelled orders that went back on sale
+	opened   bool          // gateways were sent to it
 
 	replaced bool
-	lacked   Count // see [lackedInSharedRow]
-	unsold   Count // see [correctRounds]
+	lacked   figures.Count // see [lackedInSharedRow]
+	unsold   figures.Count // see [correctRounds]
 }
 
 // addToRound adds a version to the round of its predecessor, or begins one. The versions come in order.
@@ -43,14 +43,14 @@ func addToRound(rounds []*round, v *version, share tally) []*round {
 
 // lackedInSharedRow is the units that a version lost because its stock row lacked them. It is 0 for a row of its own,
 // from which no earlier round's late payment can take a unit.
-func lackedInSharedRow(stock figures.Stock, version int64) (units Count) {
+func lackedInSharedRow(stock figures.Stock, version int64) (units figures.Count) {
 	if !stock.RowServedEarlier[version] {
 		return 0
 	}
 
 	for _, a := range stock.Adjustments {
 		if a.Version == version && (a.Kind == transfer.Withheld || a.Kind == transfer.Followed) {
-			units -= Count(a.Units)
+			units -= figures.Count(a.Units)
 		}
 	}
 
@@ -58,7 +58,7 @@ func lackedInSharedRow(stock figures.Stock, version int64) (units Count) {
 }
 
 // endReplacedRounds lists the unsold units of replaced rounds among the SKU's adjustments, and returns what to add to its units.
-func (s *skuReading) endReplacedRounds(sku *SKU, rounds []*round) Units {
+func (s *skuReading) endReplacedRounds(sku *SKU, rounds []*round) figures.Units {
 	for i, r := range rounds {
 		later := rounds[i+1:]
 		superseded := slices.ContainsFunc(later, func(next *round) bool { return next.opened })
@@ -81,8 +81,8 @@ func (s *skuReading) endReplacedRounds(sku *SKU, rounds []*round) Units {
 // Redis still shows a replaced round's units, but nobody can buy them, so they count as withdrawn. Suppose round 1 has 12
 // units: 3 sold, 5 held by cancelled orders and 4 available. If round 2 has 4 units, those 4 are withdrawn. If it has 9, the
 // other 5 are on sale again too, and all 9 are withdrawn. The total is 12 either way.
-func correctRounds(rounds []*round) (correction Units) {
-	var left Count // by replaced rounds, and not offered again yet
+func correctRounds(rounds []*round) (correction figures.Units) {
+	var left figures.Count // by replaced rounds, and not offered again yet
 
 	for i, r := range rounds {
 		units := max(r.units.Total(), 0)
@@ -99,7 +99,7 @@ func correctRounds(rounds []*round) (correction Units) {
 		if unsold := r.leftOver(); r.replaced && unsold > 0 {
 			r.unsold += unsold
 			left += unsold
-			correction.Add(Units{Withdrawn: unsold, Left: -unsold})
+			correction.Add(figures.Units{Withdrawn: unsold, Left: -unsold})
 		}
 	}
 
@@ -107,8 +107,8 @@ func correctRounds(rounds []*round) (correction Units) {
 }
 
 // leftOver is the round's available units. Only Redis can tell them from held ones, so without it, it is all that are not sold.
-func (r *round) leftOver() Count {
-	if r.units.Left != Unknown {
+func (r *round) leftOver() figures.Count {
+	if r.units.Left != figures.Unknown {
 		return r.units.Left
 	}
 
@@ -116,7 +116,7 @@ func (r *round) leftOver() Count {
 }
 
 // withdrawHeld withdraws up to limit units that the round's cancelled orders hold, and returns their number.
-func (r *round) withdrawHeld(limit Count, correction *Units) Count {
+func (r *round) withdrawHeld(limit figures.Count, correction *figures.Units) figures.Count {
 	units := min(r.units.HeldByCancelled, limit)
 	if units <= 0 {
 		return 0
@@ -124,15 +124,15 @@ func (r *round) withdrawHeld(limit Count, correction *Units) Count {
 
 	r.units.HeldByCancelled -= units
 	r.unsold += units
-	correction.Add(Units{Withdrawn: units, HeldByCancelled: -units})
+	correction.Add(figures.Units{Withdrawn: units, HeldByCancelled: -units})
 
 	return units
 }
 
 // coverLatePayments cancels out the two traces of an earlier round's late payment. If that round has 6 orders for 5 units,
 // this one has withheld a unit as sold without an order. That unit is neither withdrawn nor unexplained, but simply sold.
-func (r *round) coverLatePayments(earlier *round, correction *Units) {
-	if earlier.units.Unexplained == Unknown {
+func (r *round) coverLatePayments(earlier *round, correction *figures.Units) {
+	if earlier.units.Unexplained == figures.Unknown {
 		return
 	}
 
@@ -142,7 +142,7 @@ func (r *round) coverLatePayments(earlier *round, correction *Units) {
 	}
 
 	withoutOrder := min(units, r.units.SoldWithoutOrder)
-	correction.Add(Units{Withdrawn: -units, SoldWithoutOrder: -withoutOrder})
+	correction.Add(figures.Units{Withdrawn: -units, SoldWithoutOrder: -withoutOrder})
 
 	earlier.units.Unexplained += units
 	earlier.returned -= units
@@ -152,13 +152,13 @@ func (r *round) coverLatePayments(earlier *round, correction *Units) {
 
 // paidBeyondQuota returns what to add to the sum of the rounds for late payments that the shop's other stock has covered.
 // An oversale is such a one if the reconciliation has found it, and is consistent all the same.
-func paidBeyondQuota(rounds []*round) (correction Units) {
+func paidBeyondQuota(rounds []*round) (correction figures.Units) {
 	for _, r := range rounds {
 		found := r.last.counted.Reconciliation
 		covered := found.Verdict == reconcile.VerdictConsistent && found.Findings[reconcile.CheckOversold] > 0
 
-		if excess := -r.units.Unexplained; covered && r.units.Unexplained != Unknown && excess > 0 {
-			correction.Add(Units{Added: excess, PaidBeyondQuota: excess})
+		if excess := -r.units.Unexplained; covered && r.units.Unexplained != figures.Unknown && excess > 0 {
+			correction.Add(figures.Units{Added: excess, PaidBeyondQuota: excess})
 		}
 	}
 

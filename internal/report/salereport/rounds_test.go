@@ -8,10 +8,10 @@ import (
 	"github.com/seckill/reconciler/internal/transfer"
 )
 
-func sumOfRounds(rounds ...*round) (sum Units) {
+func sumOfRounds(rounds ...*round) (sum figures.Units) {
 	for i, r := range rounds {
 		r.replaced = i < len(rounds)-1
-		r.units.Add(Units{})
+		r.units.Add(figures.Units{})
 		sum.Add(r.units)
 	}
 
@@ -24,16 +24,16 @@ func sumOfRounds(rounds ...*round) (sum Units) {
 func TestRoundsCountEachUnitOnce(t *testing.T) {
 	t.Parallel()
 
-	for count := range Count(4) {
-		for cancelled := range Count(4) {
+	for count := range figures.Count(4) {
+		for cancelled := range figures.Count(4) {
 			for offeredAgain := range cancelled + 1 {
 				var rounds []*round
-				var left Count
+				var left figures.Count
 
-				units := Count(20)
+				units := figures.Count(20)
 				for range count + 1 {
 					left = units - 2 - cancelled
-					rounds = append(rounds, &round{units: Units{Offered: units, Sold: 2, HeldByCancelled: cancelled, Left: left}})
+					rounds = append(rounds, &round{units: figures.Units{Offered: units, Sold: 2, HeldByCancelled: cancelled, Left: left}})
 					units = left + offeredAgain
 				}
 
@@ -48,13 +48,13 @@ func TestRoundsCountEachUnitOnce(t *testing.T) {
 func TestOnlyALatePaymentExplainsARoundsExcessOrder(t *testing.T) {
 	t.Parallel()
 
-	for returned, want := range []Units{
+	for returned, want := range []figures.Units{
 		{Offered: 25, Withdrawn: 1, SoldWithoutOrder: 1, Sold: 6, Left: 19, Unexplained: -1},
 		{Offered: 25, Sold: 6, Left: 19},
 	} {
 		got := sumOfRounds(
-			&round{units: Units{Offered: 5, Sold: 6}, returned: Count(returned)},
-			&round{units: Units{Offered: 20, Withdrawn: 1, SoldWithoutOrder: 1, Left: 19}, lacked: 1})
+			&round{units: figures.Units{Offered: 5, Sold: 6}, returned: figures.Count(returned)},
+			&round{units: figures.Units{Offered: 20, Withdrawn: 1, SoldWithoutOrder: 1, Left: 19}, lacked: 1})
 		if got != want {
 			t.Errorf("%d returned: %+v, want %+v", returned, got, want)
 		}
@@ -64,7 +64,7 @@ func TestOnlyALatePaymentExplainsARoundsExcessOrder(t *testing.T) {
 func TestAWriteOffInARowOfItsOwnCoversNoEarlierOversale(t *testing.T) {
 	t.Parallel()
 
-	for shared, want := range map[bool]Count{true: 1, false: 0} {
+	for shared, want := range map[bool]figures.Count{true: 1, false: 0} {
 		var stock figures.Stock
 		stock.Adjustments = []pgstore.Adjustment{{Version: 2, Kind: transfer.Followed, Units: -1}}
 		stock.RowServedEarlier = map[int64]bool{2: shared}
@@ -79,13 +79,13 @@ func TestAWriteOffInARowOfItsOwnCoversNoEarlierOversale(t *testing.T) {
 func TestALostRoundsUnitsCountOnce(t *testing.T) {
 	t.Parallel()
 
-	for sold := range Count(18) {
-		for byHand := range Count(3) {
-			lost := Units{Offered: 20, Sold: sold, Withdrawn: byHand, SoldWithoutOrder: byHand, Left: Unknown, HeldByCancelled: Unknown}
+	for sold := range figures.Count(18) {
+		for byHand := range figures.Count(3) {
+			lost := figures.Units{Offered: 20, Sold: sold, Withdrawn: byHand, SoldWithoutOrder: byHand, Left: figures.Unknown, HeldByCancelled: figures.Unknown}
 			rest := 20 - sold - byHand
 
-			got := sumOfRounds(&round{units: lost}, &round{units: Units{Offered: rest, Left: rest}})
-			if got.Total() != 20 || got.Left != Unknown || got.Unexplained != Unknown {
+			got := sumOfRounds(&round{units: lost}, &round{units: figures.Units{Offered: rest, Left: rest}})
+			if got.Total() != 20 || got.Left != figures.Unknown || got.Unexplained != figures.Unknown {
 				t.Errorf("%d ordered, %d sold by hand: %+v", sold, byHand, got)
 			}
 		}

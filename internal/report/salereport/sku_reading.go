@@ -46,7 +46,7 @@ const stockReads = 3
 // newReadings reads the SKUs' stock in PostgreSQL and in Redis. A stock adjustment between the two reads would look like units from
 // nowhere, so where they disagree, both are read again until they agree or stand still.
 func (r *Reader) newReadings(ctx context.Context, activityID string, skuIDs []string) ([]*skuReading, error) {
-	bySKU, before := map[string]*skuReading{}, map[string][]Count{}
+	bySKU, before := map[string]*skuReading{}, map[string][]figures.Count{}
 	unsettled := skuIDs
 	for read := 0; read < stockReads && len(unsettled) > 0; read++ {
 		stocks, err := r.Postgres.SaleReports.StockOfSKUs(ctx, activityID, unsettled)
@@ -91,7 +91,7 @@ func (r *Reader) newReading(stock pgstore.SKUStock) *skuReading {
 }
 
 // gaps describes where Redis and PostgreSQL disagree on the SKU's units. It is nil if they agree.
-func (s *skuReading) gaps() (gaps []Count) {
+func (s *skuReading) gaps() (gaps []figures.Count) {
 	for _, v := range s.versions {
 		if gap := v.notInRedis(); gap != 0 {
 			gaps = append(gaps, v.units(), gap)

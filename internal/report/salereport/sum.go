@@ -14,15 +14,15 @@ import (
 
 // tally is figures that can still be added to others: percentiles cannot, so it has every wait.
 type tally struct {
-	Units   Units   `json:"units"`
-	Buyers  Buyers  `json:"buyers"`
-	Daemon  Daemon  `json:"daemon"`
-	Sales   []Step  `json:"sales"`
-	WaitsMS []int64 `json:"waits_ms"`
+	Units   figures.Units  `json:"units"`
+	Buyers  figures.Buyers `json:"buyers"`
+	Daemon  Daemon         `json:"daemon"`
+	Sales   []Step         `json:"sales"`
+	WaitsMS []int64        `json:"waits_ms"`
 }
 
-func (d *Daemon) parts() []*Count {
-	return []*Count{&d.ResentOrdered, &d.Released, &d.Returned, &d.SoldAgain, &d.Repairs, &d.Decided, &d.Restored}
+func (d *Daemon) parts() []*figures.Count {
+	return []*figures.Count{&d.ResentOrdered, &d.Released, &d.Returned, &d.SoldAgain, &d.Repairs, &d.Decided, &d.Restored}
 }
 
 func (t *tally) add(other tally) {
@@ -38,9 +38,9 @@ func (t *tally) add(other tally) {
 // figures thins the steps, and works out the percentiles.
 func (t *tally) figures() Figures {
 	f := Figures{Units: t.Units, Buyers: t.Buyers, Daemon: t.Daemon, Sales: thinned(t.Sales)}
-	f.Waits = Waits{Count(len(t.WaitsMS)), Unknown, Unknown, Unknown}
+	f.Waits = Waits{figures.Count(len(t.WaitsMS)), figures.Unknown, figures.Unknown, figures.Unknown}
 	if waits := slices.Sorted(slices.Values(t.WaitsMS)); len(waits) > 0 {
-		percentile := func(p int) Count { return Count(waits[(len(waits)*p+99)/100-1]) } // the nearest rank
+		percentile := func(p int) figures.Count { return figures.Count(waits[(len(waits)*p+99)/100-1]) } // the nearest rank
 		f.Waits.MedianMS, f.Waits.P99MS, f.Waits.LongestMS = percentile(50), percentile(99), percentile(100)
 	}
 	return f
@@ -75,8 +75,8 @@ func thinned(steps []Step) []Step {
 // sum adds up the versions of a SKU.
 func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores) (SKU, tally) {
 	sku := SKU{SKUID: s.versions[0].SKUID, Adjustments: s.listAdjustments(), Decisions: []Decision{}}
-	total := tally{Daemon: Daemon{Repairs: Count(restores.HandedOver), Restored: Count(restores.All)}}
-	neverTaken := map[int64]Count{} // by version: of the units that a roll gave it, those that nobody had reserved yet
+	total := tally{Daemon: Daemon{Repairs: figures.Count(restores.HandedOver), Restored: figures.Count(restores.All)}}
+	neverTaken := map[int64]figures.Count{} // by version: of the units that a roll gave it, those that nobody had reserved yet
 	var rounds []*round
 	for i, share := range figures.Join(s.stock, s.counts()) {
 		v := s.versions[i]
@@ -84,7 +84,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 		c.Units = share.Units
 		fresh := v.units() - share.Carried
 		if handedOn, rolled := neverTaken[v.Version]; rolled {
-			fresh -= max(Count(b.Total)-handedOn, 0)
+			fresh -= max(figures.Count(b.Total)-handedOn, 0)
 		}
 		c.Daemon.SoldAgain = v.counted.soldBeyond(fresh)
 		if share.Rolled { // the units of its cancelled orders have gone back on sale, except for those still held or written off
@@ -110,14 +110,14 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 		total.Daemon.SoldAgain = putBack
 	}
 	if !s.turnedAway {
-		total.Buyers.TurnedAway = Unknown
+		total.Buyers.TurnedAway = figures.Unknown
 	}
 	for _, d := range decisions {
 		if d.Action == "repaired" {
-			total.Daemon.Repairs += Count(d.Count)
+			total.Daemon.Repairs += figures.Count(d.Count)
 		} else if !pgstore.ClosedByDaemon(d.Actor) {
 			d.Last = d.Last.UTC()
-			total.Daemon.Decided += Count(d.Count)
+			total.Daemon.Decided += figures.Count(d.Count)
 			sku.Decisions = append(sku.Decisions, Decision(d))
 		}
 	}
@@ -126,7 +126,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 }
 
 // listWriteOff makes the adjustments add up to the withdrawn units.
-func (s *SKU) listWriteOff(v *version, units Count) {
+func (s *SKU) listWriteOff(v *version, units figures.Count) {
 	if units > 0 {
 		s.Adjustments = append(s.Adjustments, Adjustment{
 			Version: v.Version, Kind: string(transfer.Followed), Units: -units, Last: v.counted.At,
@@ -139,7 +139,7 @@ func (s *SKU) listWriteOff(v *version, units Count) {
 func (s *skuReading) counts() []figures.Counted {
 	counts := make([]figures.Counted, len(s.versions))
 	for i, v := range s.versions {
-		counts[i] = figures.Counted{Buckets: v.buckets, Units: v.counted.Units, Cancelled: v.counted.Buyers.Cancelled, NotInRedis: Unknown, SharedRow: v.sharedRow()}
+		counts[i] = figures.Counted{Buckets: v.buckets, Units: v.counted.Units, Cancelled: v.counted.Buyers.Cancelled, NotInRedis: figures.Unknown, SharedRow: v.sharedRow()}
 		if v.whole() {
 			counts[i].NotInRedis = v.notInRedis()
 		}
@@ -150,18 +150,18 @@ func (s *skuReading) counts() []figures.Counted {
 // listAdjustments does not say how much an operator's withdrawal got if the sum shows that it got less than it asked for, and
 // the journal, which knew how much, is purged.
 func (s *skuReading) listAdjustments() []Adjustment {
-	unlisted := map[int64]Count{}
+	unlisted := map[int64]figures.Count{}
 	for _, b := range s.stock.Scopes {
-		unlisted[b.Scope.Version] += Count(b.Withdrawn)
+		unlisted[b.Scope.Version] += figures.Count(b.Withdrawn)
 	}
 	for _, adjustment := range s.stock.Adjustments {
-		unlisted[adjustment.Version] -= Count(max(-adjustment.Units, 0))
+		unlisted[adjustment.Version] -= figures.Count(max(-adjustment.Units, 0))
 	}
 	list := []Adjustment{}
 	for _, adjustment := range s.stock.Adjustments {
-		units := Count(adjustment.Units)
+		units := figures.Count(adjustment.Units)
 		if units < 0 && adjustment.Kind == "" && unlisted[adjustment.Version] != 0 {
-			units = Unknown
+			units = figures.Unknown
 		}
 		if units != 0 {
 			list = append(list, Adjustment{adjustment.Version, cmp.Or(string(adjustment.Kind), "supply"), units, adjustment.Actor, adjustment.Reason, adjustment.At.UTC()})

@@ -57,7 +57,7 @@ func (v *version) undecided() bool {
 	return slices.ContainsFunc(v.stocks, func(s redisstore.Snapshot) bool { return present(s) && s.Expiry > 0 })
 }
 
-func (v *version) notInRedis() Count { return figures.NotInRedis(v.buckets, v.stocks) }
+func (v *version) notInRedis() figures.Count { return figures.NotInRedis(v.buckets, v.stocks) }
 
 // stockMark is a text that changes with the version's numbers in Redis.
 func (v *version) stockMark() string {
@@ -160,4 +160,4 @@ func (v *version) refOf(o pgstore.SaleOrder) reservation.Ref {
 }
 
 // units are those that the version had to sell.
-func (v *version) units() Count { return figures.Allocated(v.buckets) }
+func (v *version) units() figures.Count { return figures.Allocated(v.buckets) }

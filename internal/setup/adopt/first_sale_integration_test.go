@@ -23,7 +23,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/migrations"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -351,8 +351,8 @@ func (s *firstSale) readBySKU() {
 	must(t, err)
 	defer orders.Close()
 
-	walk := reconcile.OrderWalk{ActivityID: "1", SKUID: "1", Limit: 1000}
-	must(t, orders.Walk(t.Context(), walk, func([]reconcile.Order) error { return nil }))
+	walk := stockcount.OrderWalk{ActivityID: "1", SKUID: "1", Limit: 1000}
+	must(t, orders.Walk(t.Context(), walk, func([]stockcount.Order) error { return nil }))
 
 	counts, err := orders.Count(t.Context(), "1", "1", nil)
 	if err != nil || len(counts) != 1 || counts[0].Active != saleOrders/10 {

@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -41,7 +42,7 @@ const (
 // sale is a version that Redis holds.
 type sale struct {
 	id      reservation.VersionID
-	version reconcile.Version
+	version stockcount.Version
 	scopes  []reservation.Scope // its buckets, those first whose counters say that they have sold
 	sample  []reservation.Reservation
 	since   time.Time // no order of it is older
@@ -111,14 +112,14 @@ func compareVersions(a, b reservation.VersionID) int {
 // newSale takes the keys as they are, unlike an import: what is wrong with them is for the reconciliation to say.
 func newSale(id reservation.VersionID, buckets []redisstore.ScopeKeys, scanned int64) *sale {
 	count := min(max(int64(len(buckets)), scanned), redisstore.MaxBuckets)
-	s := &sale{id: id, version: reconcile.Version{Number: id.Version, Count: count}}
+	s := &sale{id: id, version: stockcount.Version{Number: id.Version, Count: count}}
 	number := func(text string) int64 {
 		n, _ := reservation.ParseNumber(text)
 		return n
 	}
 	var unused []reservation.Scope
 	for i, keys := range append(buckets, make([]redisstore.ScopeKeys, count)...)[:count] {
-		b := reconcile.Bucket{
+		b := reservation.Bucket{
 			ID: int64(i), Initial: number(keys.Stock["initial"]), Confirmed: true, State: keys.Meta["state"], RetentionMS: number(keys.Meta["retention_until_ms"]),
 		}
 		b.Expired = b.RetentionMS > 0 && time.Until(time.UnixMilli(b.RetentionMS)) < reconcile.RetentionMargin
@@ -294,7 +295,7 @@ func (l *checkRun) listLeftOut() {
 
 // outlivesRetention reports whether the keys should have expired. Those that are only about to are no fault.
 func (s *sale) outlivesRetention() bool {
-	return !slices.ContainsFunc(s.version.Buckets, func(b reconcile.Bucket) bool {
+	return !slices.ContainsFunc(s.version.Buckets, func(b reservation.Bucket) bool {
 		return !b.Expired || time.Since(time.UnixMilli(b.RetentionMS)) < reconcile.RetentionMargin
 	})
 }
@@ -321,15 +322,15 @@ func names(sales []*sale) string {
 // registry stands in for that of an installation. The sales are in the order of their names.
 type registry []*sale
 
-// SKUs implements [reconcile.Registry].
-func (r registry) SKUs(context.Context, string, string) (skus []reconcile.SKU, _ error) {
+// SKUs implements [stockcount.Registry].
+func (r registry) SKUs(context.Context, string, string) (skus []stockcount.SKU, _ error) {
 	newest := map[string]int64{}
 	for _, s := range r {
 		newest[s.id.ActivityID] = max(newest[s.id.ActivityID], s.id.Version)
 	}
 	for _, versions := range r.bySKU() {
 		id := versions[0].id
-		sku := reconcile.SKU{ActivityID: id.ActivityID, SKUID: id.SKUID, Newest: newest[id.ActivityID]}
+		sku := stockcount.SKU{ActivityID: id.ActivityID, SKUID: id.SKUID, Newest: newest[id.ActivityID]}
 		for _, s := range versions {
 			v := s.version
 			v.Buckets = slices.Clone(v.Buckets) // a reconciliation changes them

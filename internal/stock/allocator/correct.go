@@ -160,7 +160,7 @@ func (k *Keeper) CorrectAutomatically(ctx context.Context, p Plan) error {
 			rows[t.Donor]++
 			rows[t.Receiver]++
 		}
-		if slices.ContainsFunc(books.Version.Buckets, func(b transfer.Bucket) bool { return rows[b.ID] >= MostUnasked }) {
+		if slices.ContainsFunc(books.Version.Buckets, func(b reservation.Bucket) bool { return rows[b.ID] >= MostUnasked }) {
 			return ErrNeedsOperator
 		}
 	}

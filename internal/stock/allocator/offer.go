@@ -71,7 +71,7 @@ type queue struct {
 // can sell, or Redis would offer a unit that the shop lacks. An order does so only with fill.
 func (q *queue) reaches(from reservation.Scope, t taker, fill bool) bool {
 	if !t.isOrder() {
-		fill = !slices.ContainsFunc(q.version.Buckets, func(b transfer.Bucket) bool { return b.ID == from.Bucket && b.State == reservation.ScopeClosed })
+		fill = !slices.ContainsFunc(q.version.Buckets, func(b reservation.Bucket) bool { return b.ID == from.Bucket && b.State == reservation.ScopeClosed })
 	}
 	return fill && q.version.MayTransfer(from.Bucket, t.scope.Bucket)
 }
@@ -106,7 +106,7 @@ func (k *Keeper) readQueues(ctx context.Context, versions []reservation.VersionI
 }
 
 func (q *queue) held(t taker) bool {
-	return slices.ContainsFunc(q.version.Buckets, func(b transfer.Bucket) bool { return b.ID == t.scope.Bucket && b.Held })
+	return slices.ContainsFunc(q.version.Buckets, func(b reservation.Bucket) bool { return b.ID == t.scope.Bucket && b.Held })
 }
 
 // owedWithdrawals passes over a bucket that cannot be read, so that its trouble holds up no other.

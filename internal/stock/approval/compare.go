@@ -11,6 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -19,8 +20,8 @@ var ErrIncomplete = errors.New("could not be read completely, so nothing is prop
 
 // reconciliation is a deep reconciliation that a proposal rests on.
 type reconciliation struct {
-	stocks reconcile.Stocks
-	in     reconcile.Filter
+	stocks stockcount.Stocks
+	in     reservation.Selection
 	checks []string
 	uses   string // the only check whose findings the caller uses; empty: all
 }

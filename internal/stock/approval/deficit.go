@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -61,7 +60,7 @@ func (a *Approver) fillDeficit(ctx context.Context, scope reservation.Scope, uni
 //
 // For example, a version kept 60 of its 100 units. Its buckets now have 57 reserved, and this one has 1 available, which it
 // uses first. The others show 42 available, but may give only 60 - 57 - 1 = 2.
-func (a *Approver) spareAfterRoll(ctx context.Context, scope reservation.Scope, v reconcile.Version) (int64, error) {
+func (a *Approver) spareAfterRoll(ctx context.Context, scope reservation.Scope, v stockcount.Version) (int64, error) {
 	if v.Kept == nil { // the roll is unfinished
 		return 0, nil
 	}

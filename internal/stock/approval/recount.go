@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -82,11 +83,11 @@ func (r *Recounting) does() texts.Text {
 // anyStock lets a scope be compared even if its stock fields are not numbers.
 type anyStock struct{ *redisstore.Store }
 
-func (s anyStock) Stocks(ctx context.Context, scopes []reservation.Scope) []reconcile.StockReply {
+func (s anyStock) Stocks(ctx context.Context, scopes []reservation.Scope) []stockcount.StockReply {
 	replies := s.Store.Stocks(ctx, scopes)
 	for i := range replies {
 		if r := &replies[i]; strings.HasPrefix(r.Malformed, "stock.") {
-			*r = reconcile.StockReply{Stock: reconcile.Stock{SendPending: r.SendPending, Expiry: r.Expiry}}
+			*r = stockcount.StockReply{Stock: stockcount.Stock{SendPending: r.SendPending, Expiry: r.Expiry}}
 		}
 	}
 	return replies
@@ -209,7 +210,7 @@ func (a *Approver) books(ctx context.Context, scope reservation.Scope) (transfer
 	if err != nil {
 		return transfer.Books{}, err
 	}
-	if len(versions) != 1 || !slices.ContainsFunc(versions[0].Buckets, func(b transfer.Bucket) bool { return b.ID == scope.Bucket }) {
+	if len(versions) != 1 || !slices.ContainsFunc(versions[0].Buckets, func(b reservation.Bucket) bool { return b.ID == scope.Bucket }) {
 		return transfer.Books{}, notRecountable(texts.Say("recount.unregistered"))
 	}
 

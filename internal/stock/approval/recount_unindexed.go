@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -132,7 +133,9 @@ func (a *Approver) noteOrderless(ctx context.Context, scope reservation.Scope, i
 
 	accepted, err := a.postgres.Registry.Acceptances(ctx, "")
 	for _, id := range ids {
-		if !slices.ContainsFunc(accepted, func(d reconcile.Acceptance) bool { return d.Subject == id && d.Scope == scope && d.Covers(records[id]) }) {
+		if !slices.ContainsFunc(accepted, func(d stockcount.Acceptance) bool {
+			return d.Subject == id && d.Scope == scope && d.Covers(records[id])
+		}) {
 			found.refusal = blockedBy(reconcile.CheckOrderCreatedWithoutOrder, scope, id)
 		}
 	}

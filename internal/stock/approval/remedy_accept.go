@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -37,7 +38,7 @@ func checkOfTask(t pgstore.Task) reconcile.Check {
 // findings runs a new reconciliation, and returns its findings that belong to the task.
 func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservation.Scope) ([]reconcile.Finding, error) {
 	check := checkOfTask(t)
-	only := func(stocks reconcile.Stocks, in reconcile.Filter) (*reconcile.Report, error) {
+	only := func(stocks stockcount.Stocks, in reservation.Selection) (*reconcile.Report, error) {
 		return a.settledReport(ctx, reconciliation{stocks: stocks, in: in, checks: []string{check.ID}})
 	}
 
@@ -49,7 +50,7 @@ func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservati
 	case check.Level == reconcile.LevelSet || check.ID == reconcile.CheckCountDrift:
 		report, err = a.evidence(ctx, scope, check.ID)
 	case check.ID == reconcile.CheckUnregisteredScope:
-		report, err = only(a.redis, reconcile.Filter{ActivityID: scope.ActivityID, SKUID: scope.SKUID})
+		report, err = only(a.redis, reservation.Selection{ActivityID: scope.ActivityID, SKUID: scope.SKUID})
 	default: // the check may need every bucket of the version
 		report, err = only(a.redis, scope.VersionID().Selection())
 	}
@@ -67,7 +68,7 @@ func (a *Approver) findings(ctx context.Context, t pgstore.Task, scope reservati
 }
 
 // differences lists what there is to accept behind a task now.
-func (a *Approver) differences(ctx context.Context, t pgstore.Task, scope reservation.Scope) ([]reconcile.Acceptance, error) {
+func (a *Approver) differences(ctx context.Context, t pgstore.Task, scope reservation.Scope) ([]stockcount.Acceptance, error) {
 	if t.Kind == reconcile.CheckCancelledHoldsStock {
 		return a.unsoldUnits(ctx, scope)
 	}
@@ -83,7 +84,7 @@ func (a *Approver) differences(ctx context.Context, t pgstore.Task, scope reserv
 	}
 
 	findings, err := a.findings(ctx, t, scope)
-	differences := make([]reconcile.Acceptance, len(findings))
+	differences := make([]stockcount.Acceptance, len(findings))
 	for i, f := range findings {
 		differences[i] = f.Difference()
 	}
@@ -95,7 +96,7 @@ func (a *Approver) differences(ctx context.Context, t pgstore.Task, scope reserv
 func (a *Approver) proposeAccept(ctx context.Context, plan *Plan) error {
 	differences, err := a.differences(ctx, plan.Task, plan.Scope)
 	if named := plan.Selection.Reservations; len(named) > 0 {
-		differences = slices.DeleteFunc(differences, func(d reconcile.Acceptance) bool { return !slices.Contains(named, d.Subject) })
+		differences = slices.DeleteFunc(differences, func(d stockcount.Acceptance) bool { return !slices.Contains(named, d.Subject) })
 	} else if len(differences) > plan.Selection.Max {
 		plan.Truncated = true
 		differences = differences[:plan.Selection.Max]
@@ -111,7 +112,7 @@ func (a *Approver) proposeAccept(ctx context.Context, plan *Plan) error {
 	return err
 }
 
-func worldOf(d reconcile.Acceptance) World { return World{Status: d.Status, Difference: d.Facts} }
+func worldOf(d stockcount.Acceptance) World { return World{Status: d.Status, Difference: d.Facts} }
 
 // accept records the differences that are still as they were shown. It resolves the task if no other is left.
 func (a *Approver) accept(ctx context.Context, report *Report, by Act) error {
@@ -158,8 +159,8 @@ func (a *Approver) accept(ctx context.Context, report *Report, by Act) error {
 }
 
 // matchDifferences returns the outcome of each proposal, and the differences that are as they were proposed.
-func matchDifferences(proposals []Proposal, differences []reconcile.Acceptance) (results []Result, due []reconcile.Acceptance) {
-	bySubject := map[string]reconcile.Acceptance{}
+func matchDifferences(proposals []Proposal, differences []stockcount.Acceptance) (results []Result, due []stockcount.Acceptance) {
+	bySubject := map[string]stockcount.Acceptance{}
 	for _, d := range differences {
 		bySubject[d.Subject] = d
 	}
@@ -183,7 +184,7 @@ func matchDifferences(proposals []Proposal, differences []reconcile.Acceptance) 
 }
 
 // record stores the accepted differences. It first settles their reservations in Redis, or locates their edited orders.
-func (a *Approver) record(ctx context.Context, plan Plan, due []reconcile.Acceptance, by Act) error {
+func (a *Approver) record(ctx context.Context, plan Plan, due []stockcount.Acceptance, by Act) error {
 	if plan.Task.Kind == reconcile.CheckTimesChanged {
 		if err := a.sales.AcceptRetention(ctx, plan.Scope.VersionID(), by.Actor); err != nil {
 			return err
@@ -210,7 +211,7 @@ func (a *Approver) record(ctx context.Context, plan Plan, due []reconcile.Accept
 
 // settleAccepted makes undecided reservations ORDER_CREATED: they had an order, so they keep their units permanently.
 // Otherwise the workers would ask about them again in every pass.
-func (a *Approver) settleAccepted(ctx context.Context, scope reservation.Scope, page []reconcile.Acceptance) error {
+func (a *Approver) settleAccepted(ctx context.Context, scope reservation.Scope, page []stockcount.Acceptance) error {
 	var withoutHash []string
 	for i, d := range page {
 		if d.Status == "" && d.Check == reconcile.CheckOrderMissing {
@@ -242,7 +243,7 @@ func (a *Approver) settleAccepted(ctx context.Context, scope reservation.Scope, 
 
 // placeEdits notes where each edited order is now, and where its reservation is. An order that was moved is a finding
 // in both places, and one acceptance ends both.
-func (a *Approver) placeEdits(ctx context.Context, scope reservation.Scope, page []reconcile.Acceptance) error {
+func (a *Approver) placeEdits(ctx context.Context, scope reservation.Scope, page []stockcount.Acceptance) error {
 	ids := make([]string, len(page))
 	for i, d := range page {
 		ids[i] = d.Subject
@@ -286,7 +287,7 @@ func (a *Approver) homeOf(ctx context.Context, found reservation.Ref, claim *res
 
 // resolveOtherSide handles an order that was moved to another bucket, and so has opened a task in both. Once the edit is
 // accepted in one task, it resolves the other, unless that has further differences.
-func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accepted []reconcile.Acceptance, by Act) error {
+func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accepted []stockcount.Acceptance, by Act) error {
 	if len(accepted) == 0 || !accepted[0].IsEdit() {
 		return nil
 	}
@@ -298,7 +299,7 @@ func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accep
 
 	for _, t := range tasks {
 		scope, err := reservation.ParseTag(t.Scope)
-		if err != nil || t.ID == own.ID || !slices.ContainsFunc(accepted, func(d reconcile.Acceptance) bool { return t.MayConcern(d.Subject) }) {
+		if err != nil || t.ID == own.ID || !slices.ContainsFunc(accepted, func(d stockcount.Acceptance) bool { return t.MayConcern(d.Subject) }) {
 			continue
 		}
 
@@ -317,7 +318,7 @@ func (a *Approver) resolveOtherSide(ctx context.Context, own pgstore.Task, accep
 }
 
 // unsoldUnits is the one difference behind a task about the cancelled orders of a sold-out sale: their number.
-func (a *Approver) unsoldUnits(ctx context.Context, scope reservation.Scope) ([]reconcile.Acceptance, error) {
+func (a *Approver) unsoldUnits(ctx context.Context, scope reservation.Scope) ([]stockcount.Acceptance, error) {
 	registered, err := a.postgres.Registry.Scope(ctx, scope)
 	if err != nil {
 		return nil, err
@@ -329,7 +330,7 @@ func (a *Approver) unsoldUnits(ctx context.Context, scope reservation.Scope) ([]
 		return nil, err
 	}
 
-	return []reconcile.Acceptance{{
+	return []stockcount.Acceptance{{
 		Check: reconcile.CheckCancelledHoldsStock, Scope: scope, Subject: scope.Tag(), Facts: strconv.Itoa(units[v]),
 		Message: fmt.Sprintf("units that cancelled orders hold: %d", units[v]),
 	}}, nil

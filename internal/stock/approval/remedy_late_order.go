@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -93,9 +93,9 @@ func (s subject) lostAfterRelease() (Action, texts.Text) {
 // readBuyerKeys reads the user keys and request results, and sets each subject's traceless and newer. If a buyer has reserved
 // again, taking a unit for the old order would take the user key from the new reservation.
 func (a *Approver) readBuyerKeys(ctx context.Context, scope reservation.Scope, subjects []subject) error {
-	queries := make([]reconcile.MemberQuery, len(subjects))
+	queries := make([]stockcount.MemberQuery, len(subjects))
 	for i, s := range subjects {
-		queries[i] = reconcile.MemberQuery{Ref: reconcile.Ref{Scope: scope, ID: s.ID}, UserID: s.Reservation.UserID}
+		queries[i] = stockcount.MemberQuery{Ref: reservation.Ref{Scope: scope, ID: s.ID}, UserID: s.Reservation.UserID}
 		if s.Missing && len(s.record.Orders) > 0 {
 			order := purchase.Of(s.record)
 			queries[i].UserID = order.UserID
@@ -135,7 +135,7 @@ func (a *Approver) readBuyerKeys(ctx context.Context, scope reservation.Scope, s
 }
 
 // traceless reports whether Redis has nothing of a reservation: no hash, index entry, user key or request result.
-func traceless(s reconcile.MemberState) bool {
+func traceless(s stockcount.MemberState) bool {
 	result, _ := reservation.ParseRequestResult(s.Request)
 	return s.Missing && !s.InPending && !s.InExpiry && s.Marker != s.ID && !result.Accepts(s.ID)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -191,7 +192,7 @@ func (a *Approver) lostOrders(ctx context.Context, row *stockRow) ([]string, err
 	report, err := a.runReconciliation(ctx,
 		reconciliation{stocks: anyStock{a.redis}, checks: []string{reconcile.CheckOrderCreatedWithoutOrder}},
 		reconcile.Options{
-			Filter: reconcile.Filter{ActivityID: row.id.ActivityID, SKUID: row.id.SKUID},
+			Filter: reservation.Selection{ActivityID: row.id.ActivityID, SKUID: row.id.SKUID},
 			Only:   func(s reservation.Scope) bool { return slices.Contains(row.versions, s.VersionID()) },
 		})
 	if err != nil {
@@ -248,9 +249,9 @@ func (a *Approver) pendingMessages(ctx context.Context, row *stockRow) (map[stri
 		maps.Copy(pending, resent)
 	}
 
-	requests := make([]reconcile.PageRequest, len(row.buckets))
+	requests := make([]stockcount.PageRequest, len(row.buckets))
 	for i, scope := range row.buckets {
-		requests[i] = reconcile.PageRequest{Scope: scope, Limit: findPage}
+		requests[i] = stockcount.PageRequest{Scope: scope, Limit: findPage}
 	}
 
 	for len(requests) > 0 {
@@ -263,7 +264,7 @@ func (a *Approver) pendingMessages(ctx context.Context, row *stockRow) (map[stri
 			}
 			requests[i].Cursor = reply.Cursor
 		}
-		requests = slices.DeleteFunc(requests, func(r reconcile.PageRequest) bool { return r.Cursor.End })
+		requests = slices.DeleteFunc(requests, func(r stockcount.PageRequest) bool { return r.Cursor.End })
 	}
 
 	return pending, nil

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -16,8 +15,6 @@ import (
 const (
 	// Horizon is how long before its start an activity's readiness is shown.
 	Horizon = 24 * time.Hour
-	// Lead is how long before its start a finding about stock or versions notifies.
-	Lead = gatewayreport.Lead
 )
 
 // The states of a report and of its findings.

@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -193,7 +194,7 @@ func TestAnAcceptedEditKeepsItsUnitAtHome(t *testing.T) {
 		if f.Check == reconcile.CheckOrderScopeMismatch && f.Scope.SKUID == "large" {
 			accepted := f.Difference()
 			accepted.OrderSKUID, accepted.By, accepted.Reason = "small", "bob", "another size"
-			s.must(s.Postgres.Accept(s.ctx, []reconcile.Acceptance{accepted}))
+			s.must(s.Postgres.Accept(s.ctx, []stockcount.Acceptance{accepted}))
 		}
 	}
 	s.lose(b...)

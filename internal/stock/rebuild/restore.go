@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -154,9 +155,9 @@ func (r *run) requests(ctx context.Context, holders []*holder, kind holderKind) 
 
 // withoutRepeatBuyers leaves out buyers who already hold a unit. They could buy again only because their earlier unit was returned.
 func (r *run) withoutRepeatBuyers(ctx context.Context, requests []reservation.RestoreRequest) (kept []reservation.RestoreRequest, _ error) {
-	queries := make([]reconcile.MemberQuery, len(requests))
+	queries := make([]stockcount.MemberQuery, len(requests))
 	for i, request := range requests {
-		queries[i] = reconcile.MemberQuery{Ref: request.Ref, UserID: request.Order.UserID}
+		queries[i] = stockcount.MemberQuery{Ref: request.Ref, UserID: request.Order.UserID}
 	}
 
 	seen := map[string]bool{}

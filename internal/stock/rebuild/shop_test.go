@@ -219,7 +219,7 @@ func (s *shop) wantStock(want string, scopes ...reservation.Scope) {
 
 func (s *shop) reconcile() *reconcile.Report {
 	s.t.Helper()
-	report, err := s.NewReconciler().Run(s.ctx, reconcilerun.Options(s.daemon.Config(), reconcile.Filter{}, true))
+	report, err := s.NewReconciler().Run(s.ctx, reconcilerun.Options(s.daemon.Config(), reservation.Selection{}, true))
 	s.must(err)
 	return report
 }

@@ -46,7 +46,7 @@ func (r *run) repair(ctx context.Context, versions []*Version) (*reconcile.Repor
 	}
 
 	wanted := idsOf(versions)
-	o := reconcilerun.Options(r.config, reconcile.Filter{ActivityID: r.plan.ActivityID}, true)
+	o := reconcilerun.Options(r.config, reservation.Selection{ActivityID: r.plan.ActivityID}, true)
 	o.Only = func(s reservation.Scope) bool { return wanted[s.VersionID()] }
 	o.Repair = r.repairOptions()
 	o.AwaitLatePayments = false

@@ -6,7 +6,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/worker"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -15,7 +14,7 @@ type Manual struct {
 	Observe worker.Observing
 	Actor   string
 
-	Filter   reconcile.Filter
+	Filter   reservation.Selection
 	Checks   []string
 	Deep     bool
 	Progress func(done, expected int64)

@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -140,7 +141,7 @@ func (w *RedisWatch) inUse(ctx context.Context) (bool, error) {
 		return err == nil, err
 	}
 	slices.SortFunc(claims, func(a, b pgstore.ConsumerClaim) int { return cmp.Compare(a.Age, b.Age) })
-	queries := make([]reconcile.MemberQuery, len(claims))
+	queries := make([]stockcount.MemberQuery, len(claims))
 	for i, c := range claims {
 		queries[i].Ref = c.Ref
 	}

@@ -66,7 +66,7 @@ func (p *Repairer) Reconciler(mender reconcile.Mender, keeper *allocator.Keeper)
 }
 
 // Options returns the configured options of a reconciliation without repairs.
-func Options(c config.Config, in reconcile.Filter, deep bool) reconcile.Options {
+func Options(c config.Config, in reservation.Selection, deep bool) reconcile.Options {
 	return reconcile.Options{
 		Filter: in, Deep: deep, Settle: c.Reconcile.Settle, Batch: c.Reconcile.Batch, Rate: c.Reconcile.Rate,
 		StuckAfter: c.Transfer.StuckAfter, Returns: c.Returns.Enabled, InProgress: InProgress(c.Policy()), AwaitLatePayments: c.Returns.Enabled,
@@ -88,7 +88,7 @@ type patientGuard struct {
 }
 
 // RecentLatePayments is part of [reconcile.LatePayments].
-func (g patientGuard) RecentLatePayments(ctx context.Context) ([]reconcile.Ref, error) {
+func (g patientGuard) RecentLatePayments(ctx context.Context) ([]reservation.Ref, error) {
 	refs, err := g.RepairGuard.RecentLatePayments(ctx)
 	if err != nil {
 		return nil, err

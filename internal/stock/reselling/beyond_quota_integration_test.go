@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/report/salereport"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"
@@ -80,7 +80,7 @@ func TestCoveredLatePaymentsAreOnlyANotice(t *testing.T) {
 			}
 
 			s.equal("covered and uncovered orders", s.longWaits(), []int{3, 0})
-			s.equal("the sale report", s.unitsInReport(), []salereport.Count{7, 7, 0, 0})
+			s.equal("the sale report", s.unitsInReport(), []figures.Count{7, 7, 0, 0})
 
 			s.cancel("after-buyer0")
 			s.want(s.twice(), "returned=1", 0)
@@ -125,7 +125,7 @@ func TestLatePaymentsThatDeductNothingFromAnEmptyRowAreOversold(t *testing.T) {
 
 			s.equal("oversold", slices.Contains(kindsAndCauses(s.repair()), "oversold active"), true)
 			s.equal("covered and uncovered orders", s.longWaits(), []int{0, 3})
-			s.equal("the sale report", s.unitsInReport(), []salereport.Count{4, 7, 0, -3})
+			s.equal("the sale report", s.unitsInReport(), []figures.Count{4, 7, 0, -3})
 		})
 	}
 }

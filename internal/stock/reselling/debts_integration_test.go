@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/stock/reconcilerun"
 	"github.com/seckill/reconciler/internal/stock/sales"
@@ -34,19 +35,19 @@ func rolledWithCancelled(t *testing.T) (s *sale, late []string, next reservation
 // configuredRepair is the daemon's quick reconciliation with the sale's settings.
 func (s *sale) configuredRepair() *reconcile.Report {
 	s.t.Helper()
-	o := reconcilerun.Options(s.settings, reconcile.Filter{}, false)
+	o := reconcilerun.Options(s.settings, reservation.Selection{}, false)
 	o.Settle, o.Repair = 0, reconcilerun.RepairOptions(s.settings, s.keeper(), "test", 0, func(int) bool { return true })
 	return s.compare(o)
 }
 
 // unitsInReport returns what the sale report has as offered, sold, left and unexplained.
-func (s *sale) unitsInReport() []salereport.Count {
+func (s *sale) unitsInReport() []figures.Count {
 	s.t.Helper()
 	s.settings.Reconcile.Settle = 0
 	report, err := s.services().NewSaleReports().Read(s.t.Context(), salereport.Query{ActivityID: s.scope.ActivityID})
 	s.must(err)
 	u := report.Total.Units
-	return []salereport.Count{u.Offered + u.Added - u.Withdrawn, u.Sold, u.Left, u.Unexplained}
+	return []figures.Count{u.Offered + u.Added - u.Withdrawn, u.Sold, u.Left, u.Unexplained}
 }
 
 func TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments(t *testing.T) {
@@ -69,7 +70,7 @@ func TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments(t *testing.T) {
 			sharing, err := s.postgres.SharingRow(t.Context(), s.scope.VersionID())
 			s.must(err)
 			s.equal("one row serves both versions", len(sharing) == 2, strings.HasPrefix(name, "one row"))
-			s.equal("the report before the withdrawal", s.unitsInReport(), []salereport.Count{10, 4, 6, 0})
+			s.equal("the report before the withdrawal", s.unitsInReport(), []figures.Count{10, 4, 6, 0})
 			for range 2 {
 				s.must(s.twice().Err)
 				s.equal("on sale", s.availableIn(next), []int64{6})
@@ -80,7 +81,7 @@ func TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments(t *testing.T) {
 			s.equal("resold", len(s.twice().Returned), 1)
 			s.wantClean()
 			s.equal("tasks", len(s.tasks()), 0)
-			s.equal("the report after it", s.unitsInReport(), []salereport.Count{10, 4, 6, 0})
+			s.equal("the report after it", s.unitsInReport(), []figures.Count{10, 4, 6, 0})
 		})
 	}
 }
@@ -90,7 +91,7 @@ func TestReconciliationRepaysADebtWithoutResellingOrAView(t *testing.T) {
 	s.settings.Returns.Enabled = false
 	s.sql(`DROP VIEW seckill.stock_evidence`)
 	s.pay(late...)
-	onSale := reconcile.Options{Filter: reconcile.Filter{Version: &next.Version}}
+	onSale := reconcile.Options{Filter: reservation.Selection{Version: &next.Version}}
 	s.equal("the task's cause", s.compare(onSale).Tasks(nil)[0].Cause, "paid_after_roll")
 	s.wantQuiet(s.configuredRepair())
 	s.equal("on sale", s.availableIn(next), []int64{6})
@@ -110,7 +111,7 @@ func TestRepaidUnitsStayOffSale(t *testing.T) {
 	s.must(err)
 	s.equal("after following the shop", s.availableIn(next), []int64{6})
 	s.equal("after another roll", s.availableIn(s.roll()), []int64{6})
-	s.equal("the report", s.unitsInReport(), []salereport.Count{10, 4, 6, 0})
+	s.equal("the report", s.unitsInReport(), []figures.Count{10, 4, 6, 0})
 }
 
 func TestARepaymentWaitsForUndecidedUnits(t *testing.T) {
@@ -122,7 +123,7 @@ func TestARepaymentWaitsForUndecidedUnits(t *testing.T) {
 	s.pay(late...)
 	s.must(s.twice().Err)
 	oversold := func(version int64) int {
-		return s.compare(reconcile.Options{Filter: reconcile.Filter{Version: &version}}).Summary[reconcile.CheckOversold]
+		return s.compare(reconcile.Options{Filter: reservation.Selection{Version: &version}}).Summary[reconcile.CheckOversold]
 	}
 	s.equal("11 orders for 10 units, seen from either version", []int{oversold(s.scope.Version), oversold(next.Version)}, []int{1, 1})
 	s.release(s.keeper(), next, "kim", "lee")
@@ -157,7 +158,7 @@ func TestARepaidOrderOfASoldOutVersionIsNoDrift(t *testing.T) {
 	s.wantQuiet(s.repair())
 	s.wantQuiet(s.compare(reconcile.Options{}))
 	s.wantQuiet(s.compare(reconcile.Options{Deep: true}))
-	s.equal("the report", s.unitsInReport(), []salereport.Count{5, 3, 2, 0})
+	s.equal("the report", s.unitsInReport(), []figures.Count{5, 3, 2, 0})
 }
 
 func TestUndecidedReservationsCoverAWaitingOrder(t *testing.T) {

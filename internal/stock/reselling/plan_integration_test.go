@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/report/salereport"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
@@ -65,7 +65,7 @@ func TestEitherCommandOffersCancelledUnitsOnce(t *testing.T) {
 				s.equal("carrying again is refused", errors.Is(s.carryTo(next, 2), transfer.ErrSupplyRefused), true)
 				s.equal("on sale, advised, reported", append(s.availableIn(next), s.leftover(), int64(s.holdingCancelled())), []int64{8, 0, 0})
 				s.equal("the journal", s.adjustments(), "carried 2")
-				s.equal("the report", s.unitsInReport(), []salereport.Count{10, 2, 8, 0})
+				s.equal("the report", s.unitsInReport(), []figures.Count{10, 2, 8, 0})
 				s.wantClean()
 			})
 		}
@@ -93,7 +93,7 @@ func TestUnitsThatWereWithdrawnTwiceNeedACount(t *testing.T) {
 	s.equal("on sale after a roll", s.availableIn(next), []int64{3})
 	s.adjust(next, 3)
 	s.must(s.twice().Err)
-	s.equal("the report", s.unitsInReport(), []salereport.Count{10, 4, 6, 0})
+	s.equal("the report", s.unitsInReport(), []figures.Count{10, 4, 6, 0})
 }
 
 func TestAddingTheUnitsWithdrawnForLatePaymentsEndsTheAlarm(t *testing.T) {
@@ -121,7 +121,7 @@ func TestARollKeepsAnOverdraftOffSale(t *testing.T) {
 			s.equal("the shop's totals", s.shopTotals(), "1 0 9")
 			s.equal("on sale", s.availableIn(last), []int64{6})
 			s.must(s.twice().Err)
-			s.equal("the report", s.unitsInReport(), []salereport.Count{10, 4, 6, 0})
+			s.equal("the report", s.unitsInReport(), []figures.Count{10, 4, 6, 0})
 
 			s.changeTotal(s.scope, 3)
 			done := s.followIn(last)
@@ -164,7 +164,7 @@ func TestTheUnitsOfAnEndedOverdraftCountOnceAcrossRolls(t *testing.T) {
 
 	s.must(s.carryTo(last, 3))
 	s.equal("after the advised command", append(s.availableIn(last), s.leftover()), []int64{9, 0})
-	s.equal("the report", s.unitsInReport(), []salereport.Count{10, 1, 9, 0})
+	s.equal("the report", s.unitsInReport(), []figures.Count{10, 1, 9, 0})
 	s.wantQuiet(s.repair())
 }
 
@@ -180,7 +180,7 @@ func TestOnlyAnOperatorCarriesUnitsThatAVersionNeverKept(t *testing.T) {
 
 	s.must(s.carryTo(next, 2))
 	s.equal("the shop's totals", s.shopTotals(), "1 9")
-	s.equal("the report", s.unitsInReport(), []salereport.Count{10, 1, 9, 0})
+	s.equal("the report", s.unitsInReport(), []figures.Count{10, 1, 9, 0})
 	s.wantClean()
 }
 

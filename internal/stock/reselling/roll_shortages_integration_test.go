@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/report/salereport"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/sales"
 )
@@ -67,7 +67,7 @@ func TestARollOffersOnlyWhatTheShopHasFree(t *testing.T) {
 				s.equal("reported, with "+warnings, left, int64(22))
 				s.equal(warnings, strings.Contains(warnings, "22 instead of 30"), true)
 				s.equal("on sale", s.availableIn(s.scope, s.bucket(1)), []int64{11, 11})
-				s.equal("the report", s.unitsInReport(), []salereport.Count{26, 4, 22, 0})
+				s.equal("the report", s.unitsInReport(), []figures.Count{26, 4, 22, 0})
 				s.wantClean()
 
 				s.sql(`UPDATE shop.warehouse SET goods = 34`)
@@ -151,7 +151,7 @@ func TestARollFollowsANewRowOnlyIfItsTotalIsRight(t *testing.T) {
 func TestTheReportOfARolledSaleHasTheShopsGoods(t *testing.T) {
 	t.Parallel()
 
-	for _, goods := range []salereport.Count{34, 33, 32, 26} {
+	for _, goods := range []figures.Count{34, 33, 32, 26} {
 		t.Run(fmt.Sprint(goods), func(t *testing.T) {
 			s := newWarehouse(t, 34, 34, counterColumns)
 			buyers := s.sell(4)
@@ -163,7 +163,7 @@ func TestTheReportOfARolledSaleHasTheShopsGoods(t *testing.T) {
 			s.sql(`UPDATE shop.warehouse SET goods = $1`, int64(goods))
 			s.approve(ledger.Permission{Lower: true})
 
-			want := []salereport.Count{goods, 2, min(goods-2, 30), 0}
+			want := []figures.Count{goods, 2, min(goods-2, 30), 0}
 			s.equal("the report", s.unitsInReport(), want)
 
 			s.close(s.scope)

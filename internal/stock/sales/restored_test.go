@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // PostgreSQL is restored to a moment before `scope roll`. The registry lacks the version that Redis sells, and shows
@@ -39,7 +40,7 @@ func TestRegistryRestoredToBeforeARoll(t *testing.T) {
 func (b bench) wantFindings(want map[string]int) {
 	b.t.Helper()
 	report, err := (&reconcile.Reconciler{Registry: b.Postgres.Registry, Stocks: b.Redis, Orders: b.Postgres}).Run(b.t.Context(), reconcile.Options{
-		Filter: reconcile.Filter{ActivityID: b.spec.ActivityID}, Settle: 10 * time.Millisecond,
+		Filter: reservation.Selection{ActivityID: b.spec.ActivityID}, Settle: 10 * time.Millisecond,
 		Checks: []string{reconcile.CheckUnregisteredScope, reconcile.CheckStateRegressed},
 	})
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -45,7 +45,7 @@ type Roll struct {
 	// Guarded makes and finishes stock adjustments over stores that refuse changes in mode observe. nil: the rolling manager does.
 	Guarded *Manager
 	// Messages tells silent reservations from those in the consumer's backlog. If it is nil, the roll waits for both.
-	Messages fencer.Messages
+	Messages earlyrecovery.Messages
 	// MayDrop is asked whether buyers who are silent, or still queued after the wait, may lose their purchase. nil means yes.
 	MayDrop func(buyers int) bool
 	// Waiting is told at each poll what the roll waits for; it may be nil.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 )
 
 func (b bench) hold() {
@@ -88,7 +89,7 @@ func TestRollHandsOnNoUnitThatNeverExisted(t *testing.T) {
 	for _, f := range report.Findings {
 		accepted := f.Difference()
 		accepted.By, accepted.Reason = "ann", "test"
-		b.succeeds(b.Postgres.Accept(t.Context(), []reconcile.Acceptance{accepted}))
+		b.succeeds(b.Postgres.Accept(t.Context(), []stockcount.Acceptance{accepted}))
 	}
 	if rolled, err := b.roll(); err != nil || rolled[0].Left != 19 {
 		t.Errorf("%+v, %v; want 19 left", rolled, err)

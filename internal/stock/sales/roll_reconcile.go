@@ -61,7 +61,7 @@ func (m *Manager) reconcileBuckets(ctx context.Context, r Roll, scopes []reserva
 	}
 	wanted := setOf(scopes)
 	o := reconcile.Options{
-		Filter: reconcile.Filter{ActivityID: r.ActivityID},
+		Filter: reservation.Selection{ActivityID: r.ActivityID},
 		// A whole version includes the buckets that only an order names.
 		Only:   func(s reservation.Scope) bool { return wanted[s] || wholeVersions && wanted[s.VersionID().Scope(0)] },
 		Checks: driftChecks(), Settle: r.Reconcile.Settle, Batch: r.Reconcile.Batch, Deep: true,

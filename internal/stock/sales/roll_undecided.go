@@ -8,7 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -81,9 +81,9 @@ func (m *Manager) readUndecided(ctx context.Context, versions []ending) (all []u
 
 func (m *Manager) expiryMembers(ctx context.Context, scopes []reservation.Scope) ([]reservation.Ref, error) {
 	const scopesAtOnce = 20
-	var open []reconcile.PageRequest
+	var open []stockcount.PageRequest
 	for _, scope := range scopes {
-		open = append(open, reconcile.PageRequest{Scope: scope, Limit: pageSize})
+		open = append(open, stockcount.PageRequest{Scope: scope, Limit: pageSize})
 	}
 	members := map[reservation.Ref]bool{} // a scan may repeat one
 	for len(open) > 0 {
@@ -97,7 +97,7 @@ func (m *Manager) expiryMembers(ctx context.Context, scopes []reservation.Scope)
 				members[reservation.Ref{Scope: requests[i].Scope, ID: id}] = true
 			}
 			if !reply.Cursor.End {
-				open = append(open, reconcile.PageRequest{Scope: requests[i].Scope, Cursor: reply.Cursor, Limit: pageSize})
+				open = append(open, stockcount.PageRequest{Scope: requests[i].Scope, Cursor: reply.Cursor, Limit: pageSize})
 			}
 		}
 	}

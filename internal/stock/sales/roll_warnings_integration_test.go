@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/fencer"
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -56,7 +56,7 @@ func TestARollWarnsOnlyOfFlagsThatDifferFromThePreparedVersion(t *testing.T) {
 
 // deadLetterOf finds one reservation's message in the dead-letter queue.
 type deadLetterOf struct {
-	fencer.Messages
+	earlyrecovery.Messages
 
 	id string
 }

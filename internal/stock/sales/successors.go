@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -57,13 +57,13 @@ func (m *Manager) heldSuccessors(ctx context.Context, also []reservation.Version
 		return nil, err
 	}
 	tried := slices.AppendSeq(slices.Clone(also), maps.Keys(asked))
-	var skus []reconcile.SKU
+	var skus []stockcount.SKU
 	for _, v := range imported {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != v.ActivityID || skus[n-1].SKUID != v.SKUID {
-			skus = append(skus, reconcile.SKU{ActivityID: v.ActivityID, SKUID: v.SKUID})
+			skus = append(skus, stockcount.SKU{ActivityID: v.ActivityID, SKUID: v.SKUID})
 		}
 		sku := &skus[len(skus)-1]
-		sku.Newest, sku.Versions = v.Version, append(sku.Versions, reconcile.Version{Number: v.Version})
+		sku.Newest, sku.Versions = v.Version, append(sku.Versions, stockcount.Version{Number: v.Version})
 	}
 	// Reconciliations report a current_version that cannot be read.
 	for i, reply := range m.redis.Unregistered(ctx, skus) {

@@ -7,12 +7,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 )
 
 // Accept records that an operator has accepted the differences, all or none, each with an entry in the audit trail. It
 // replaces earlier acceptances of the same findings, and deletes those of SKUs that are past their retention.
-func (s *Store) Accept(ctx context.Context, all []reconcile.Acceptance) error {
+func (s *Store) Accept(ctx context.Context, all []stockcount.Acceptance) error {
 	return s.change(ctx, "accept differences", func(tx pgx.Tx) error {
 		var batch pgx.Batch
 		// Two operators who accept the same at once would otherwise both find nothing to replace.
@@ -48,8 +48,8 @@ const (
 )
 
 // Acceptances lists what was accepted of a check, or of all checks if it is empty.
-func (s Registry) Acceptances(ctx context.Context, check string) ([]reconcile.Acceptance, error) {
-	return collect(ctx, s, "read the accepted differences", func(row pgx.CollectableRow) (a reconcile.Acceptance, _ error) {
+func (s Registry) Acceptances(ctx context.Context, check string) ([]stockcount.Acceptance, error) {
+	return collect(ctx, s, "read the accepted differences", func(row pgx.CollectableRow) (a stockcount.Acceptance, _ error) {
 		err := row.Scan(&a.Subject, &a.Check, &a.Scope.ActivityID, &a.Scope.SKUID, &a.Scope.Version, &a.Scope.Bucket, &a.Facts, &a.Status,
 			&a.OrderActivityID, &a.OrderSKUID, &a.Message, &a.By, &a.Reason, &a.At)
 		a.At = a.At.UTC()
@@ -58,7 +58,7 @@ func (s Registry) Acceptances(ctx context.Context, check string) ([]reconcile.Ac
 }
 
 // DropAcceptances deletes acceptances that are over, unless an operator has renewed them since they were read.
-func (s *Store) DropAcceptances(ctx context.Context, over []reconcile.Acceptance) error {
+func (s *Store) DropAcceptances(ctx context.Context, over []stockcount.Acceptance) error {
 	if len(over) == 0 {
 		return nil
 	}
@@ -73,9 +73,9 @@ func (s *Store) DropAcceptances(ctx context.Context, over []reconcile.Acceptance
 }
 
 // addAcceptances gives each SKU the acceptances of its scopes, and those of orders that staff have moved to it.
-func (s Registry) addAcceptances(ctx context.Context, skus []reconcile.SKU) error {
+func (s Registry) addAcceptances(ctx context.Context, skus []stockcount.SKU) error {
 	all, err := s.Acceptances(ctx, "")
-	bySKU := map[[2]string][]reconcile.Acceptance{}
+	bySKU := map[[2]string][]stockcount.Acceptance{}
 	for _, a := range all {
 		for _, name := range slices.Compact([][2]string{{a.Scope.ActivityID, a.Scope.SKUID}, {a.OrderActivityID, a.OrderSKUID}}) {
 			bySKU[name] = append(bySKU[name], a)

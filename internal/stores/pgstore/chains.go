@@ -7,7 +7,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -171,11 +170,11 @@ func (c *chain) countArgs() []any {
 	for i, v := range c.Chain {
 		numbers[i] = v.Number
 	}
-	return skuArgs(reconcile.OrderWalk{ActivityID: c.last.ActivityID, SKUID: c.last.SKUID, Versions: numbers})
+	return skuArgs(stockcount.OrderWalk{ActivityID: c.last.ActivityID, SKUID: c.last.SKUID, Versions: numbers})
 }
 
 // join completes the chain with its counted orders.
-func (c *chain) join(counts []reconcile.OrderCount) {
+func (c *chain) join(counts []stockcount.OrderCount) {
 	c.evidence.Orders = map[int64]ledger.Orders{}
 	for _, n := range counts {
 		c.evidence.Count(n.Version, ledger.Orders{Active: n.Active, Cancelled: n.Cancelled, Unknown: n.Unknown})

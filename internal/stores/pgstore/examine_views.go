@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -160,10 +160,10 @@ func (v stockView) exampleVersion() reservation.VersionID {
 	return reservation.VersionID{ActivityID: v.activity.example(), SKUID: v.sku.example(), Version: 1}
 }
 
-func walksOf(versions []reservation.VersionID) []reconcile.OrderWalk {
-	walks := make([]reconcile.OrderWalk, len(versions))
+func walksOf(versions []reservation.VersionID) []stockcount.OrderWalk {
+	walks := make([]stockcount.OrderWalk, len(versions))
 	for i, v := range versions {
-		walks[i] = reconcile.OrderWalk{ActivityID: v.ActivityID, SKUID: v.SKUID, Versions: []int64{v.Version}}
+		walks[i] = stockcount.OrderWalk{ActivityID: v.ActivityID, SKUID: v.SKUID, Versions: []int64{v.Version}}
 	}
 
 	return walks

@@ -8,7 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/transfer"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -22,7 +22,7 @@ func (v stockView) queueCountWithFree(c *chain, batch *pgx.Batch) {
 
 	batch.Queue(sql, c.countArgs()...).Query(func(rows pgx.Rows) error {
 		var free *int64
-		counts, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (n reconcile.OrderCount, err error) {
+		counts, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (n stockcount.OrderCount, err error) {
 			err = row.Scan(&free, &n.Version, &n.Active, &n.Cancelled, &n.Unknown)
 			return n, err
 		})

@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -69,7 +70,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 		return err
 	},
 	"Accept": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
-		return s.Accept(ctx, []reconcile.Acceptance{{Check: reconcile.CheckOversold, Scope: scope, Subject: scope.Tag(), By: "ann", Reason: "test"}})
+		return s.Accept(ctx, []stockcount.Acceptance{{Check: reconcile.CheckOversold, Scope: scope, Subject: scope.Tag(), By: "ann", Reason: "test"}})
 	},
 	"BeginRebuild": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		_, err := s.Registry.BeginRebuild(ctx, []reservation.Scope{scope}, "ann", "test")

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -20,7 +19,7 @@ import (
 // Freeze prepares a view of the orders at one instant: a transaction whose
 // snapshot the first statement takes. It holds a connection until it is closed,
 // or until it is in the way of a change of a table: see [ErrGaveWay].
-func (s *Store) Freeze(ctx context.Context) (reconcile.Frozen, error) {
+func (s *Store) Freeze(ctx context.Context) (stockcount.Frozen, error) {
 	f, err := s.freeze(ctx)
 	if err != nil {
 		return nil, err
@@ -91,7 +90,7 @@ func ofVersionOrNone(version string) string {
 	return `(activity_version = ` + version + ` OR activity_version IS NULL)`
 }
 
-func skuArgs(w reconcile.OrderWalk) []any {
+func skuArgs(w stockcount.OrderWalk) []any {
 	createdSince := pgtype.Timestamptz{Time: w.CreatedSince, Valid: true}
 	if w.CreatedSince.IsZero() {
 		createdSince.InfinityModifier = pgtype.NegativeInfinity
@@ -100,14 +99,14 @@ func skuArgs(w reconcile.OrderWalk) []any {
 }
 
 // Count counts a SKU's orders by the version and bucket that they name.
-func (f *frozenOrders) Count(ctx context.Context, activityID, skuID string, versions []int64) ([]reconcile.OrderCount, error) {
-	counts, err := f.CountEach(ctx, []reconcile.OrderWalk{{ActivityID: activityID, SKUID: skuID, Versions: versions}})
+func (f *frozenOrders) Count(ctx context.Context, activityID, skuID string, versions []int64) ([]stockcount.OrderCount, error) {
+	counts, err := f.CountEach(ctx, []stockcount.OrderWalk{{ActivityID: activityID, SKUID: skuID, Versions: versions}})
 	return counts[0], err
 }
 
 // CountEach is part of [stockcount.Together]. The database reads the orders by activity, SKU and version; nothing
 // but the counts is sent.
-func (f *frozenOrders) CountEach(ctx context.Context, of []reconcile.OrderWalk) ([][]reconcile.OrderCount, error) {
+func (f *frozenOrders) CountEach(ctx context.Context, of []stockcount.OrderWalk) ([][]stockcount.OrderCount, error) {
 	counts, err := forEach(ctx, f.runBySKU, of, f.shop.bySKU(countSQL), skuArgs, scanOrderCount)
 	return counts, failed("count the orders", err)
 }
@@ -123,8 +122,8 @@ const countSQL = `
 		      GROUP BY reservation_id, activity_id, sku_id, o.activity_version, bucket_id) AS o
 		GROUP BY activity_version, bucket_id ORDER BY activity_version, bucket_id`
 
-func scanOrderCount(row pgx.CollectableRow) (reconcile.OrderCount, error) {
-	var c reconcile.OrderCount
+func scanOrderCount(row pgx.CollectableRow) (stockcount.OrderCount, error) {
+	var c stockcount.OrderCount
 	var version, bucket *int64
 	err := row.Scan(&version, &bucket, &c.Active, &c.Cancelled, &c.Unknown)
 	c.Version, c.Bucket = number(version), number(bucket)
@@ -149,7 +148,7 @@ const (
 )
 
 // Match finds the orders of the reservations.
-func (f *frozenOrders) Match(ctx context.Context, reservationIDs []string) ([]reconcile.Order, error) {
+func (f *frozenOrders) Match(ctx context.Context, reservationIDs []string) ([]stockcount.Order, error) {
 	const action = "find the orders of reservations"
 	orders, err := query(ctx, f.tx, scanOrder, f.shop.byID(`SELECT `+oneOrder+` FROM seckill.order_evidence AS o
 		WHERE reservation_id = ANY ($1::text[]) GROUP BY `+orderKey), reservationIDs)
@@ -166,17 +165,17 @@ func (f *frozenOrders) Records(ctx context.Context, ids []string) (map[string]re
 const walkSQL = `SELECT ` + oneOrder + ` FROM seckill.order_evidence AS o WHERE ` + ofSKU + `
 	GROUP BY ` + orderKey + ` HAVING bool_or(active) IS NOT TRUE OR ($6 AND bucket_id IS NULL) OR ($7 AND ` + orderVersion + ` IS NULL)`
 
-func walkArgs(w reconcile.OrderWalk) []any { return append(skuArgs(w), w.Bucketless, w.Versionless) }
+func walkArgs(w stockcount.OrderWalk) []any { return append(skuArgs(w), w.Bucketless, w.Versionless) }
 
 // ListEach is part of [stockcount.Together].
-func (f *frozenOrders) ListEach(ctx context.Context, walks []reconcile.OrderWalk) ([][]reconcile.Order, error) {
+func (f *frozenOrders) ListEach(ctx context.Context, walks []stockcount.OrderWalk) ([][]stockcount.Order, error) {
 	orders, err := forEach(ctx, f.runBySKU, walks, f.shop.bySKU(walkSQL), walkArgs, scanOrder)
 	return orders, failed("read the orders one by one", err)
 }
 
 // Walk calls page with the inactive orders and, if asked, with those that lack a bucket or a version. It uses a
 // server-side cursor, so that memory does not grow with their number.
-func (f *frozenOrders) Walk(ctx context.Context, w reconcile.OrderWalk, page func([]reconcile.Order) error) error {
+func (f *frozenOrders) Walk(ctx context.Context, w stockcount.OrderWalk, page func([]stockcount.Order) error) error {
 	const action = "read the orders one by one"
 
 	var declare pgx.Batch
@@ -203,12 +202,12 @@ func (f *frozenOrders) Walk(ctx context.Context, w reconcile.OrderWalk, page fun
 }
 
 // statuses maps what orderStatus yields.
-var statuses = map[string]reconcile.OrderStatus{
-	"active": reconcile.OrderActive, "cancelled": reconcile.OrderCancelled, "unknown": reconcile.OrderUnknown,
+var statuses = map[string]stockcount.OrderStatus{
+	"active": stockcount.OrderActive, "cancelled": stockcount.OrderCancelled, "unknown": stockcount.OrderUnknown,
 }
 
-func scanOrder(row pgx.CollectableRow) (reconcile.Order, error) {
-	var o reconcile.Order
+func scanOrder(row pgx.CollectableRow) (stockcount.Order, error) {
+	var o stockcount.Order
 	var request, activity, sku, user *string
 	var version, bucket *int64
 	var status string
@@ -222,8 +221,8 @@ func scanOrder(row pgx.CollectableRow) (reconcile.Order, error) {
 
 // Sold reads a SKU's total and sold units by version from seckill.stock_evidence, in the snapshot
 // of the orders. applies is false without that view.
-func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (counters []reconcile.SoldCounter, applies bool, err error) {
-	all, err := f.SoldEach(ctx, []reconcile.OrderWalk{{ActivityID: activityID, SKUID: skuID}})
+func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (counters []stockcount.SoldCounter, applies bool, err error) {
+	all, err := f.SoldEach(ctx, []stockcount.OrderWalk{{ActivityID: activityID, SKUID: skuID}})
 	if err != nil {
 		return nil, false, err
 	}
@@ -231,21 +230,21 @@ func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (coun
 }
 
 // SoldEach is part of [stockcount.Together].
-func (f *frozenOrders) SoldEach(ctx context.Context, of []reconcile.OrderWalk) (counters [][]reconcile.SoldCounter, err error) {
+func (f *frozenOrders) SoldEach(ctx context.Context, of []stockcount.OrderWalk) (counters [][]stockcount.SoldCounter, err error) {
 	const action = "read the counters of sold units in seckill.stock_evidence"
 	if f.stock == nil {
 		view, err := describeStockView(ctx, f.tx)
 		if err != nil {
-			return make([][]reconcile.SoldCounter, len(of)), failed(action, err)
+			return make([][]stockcount.SoldCounter, len(of)), failed(action, err)
 		}
 		f.stock = &view
 	}
 
 	if !f.stock.exists {
-		return make([][]reconcile.SoldCounter, len(of)), nil
+		return make([][]stockcount.SoldCounter, len(of)), nil
 	}
 
 	counters, err = forEach(ctx, f.tx.runBatch, of, f.stock.soldSQL(),
-		func(w reconcile.OrderWalk) []any { return []any{w.ActivityID, w.SKUID, w.Since} }, pgx.RowToStructByPos[reconcile.SoldCounter])
+		func(w stockcount.OrderWalk) []any { return []any{w.ActivityID, w.SKUID, w.Since} }, pgx.RowToStructByPos[stockcount.SoldCounter])
 	return counters, failed(action, err)
 }

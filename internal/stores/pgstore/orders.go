@@ -11,7 +11,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -77,7 +76,7 @@ func (s *Store) OrderPage(ctx context.Context, activityID, skuID, after string, 
 }
 
 // OrderRows implements [reconcile.OrderRows].
-func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]reconcile.Order, error) {
+func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]stockcount.Order, error) {
 	pages, err := s.OrderRowsOfAll(ctx, []stockcount.OrderPageRequest{{ActivityID: activityID, SKUID: skuID, After: after, Limit: limit}})
 	if err != nil {
 		return nil, err
@@ -87,14 +86,14 @@ func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, 
 }
 
 // OrderRowsOfAll implements [stockcount.OrderPager].
-func (s *Store) OrderRowsOfAll(ctx context.Context, requests []stockcount.OrderPageRequest) ([][]reconcile.Order, error) {
+func (s *Store) OrderRowsOfAll(ctx context.Context, requests []stockcount.OrderPageRequest) ([][]stockcount.Order, error) {
 	const action = "read pages of the orders"
 	if err := mustBePrimary(ctx, s.pool); err != nil {
 		return nil, failed(action, err)
 	}
 	pages, err := forEach(ctx, s.pool.runBySKU, requests, orderRowsSQL,
 		func(r stockcount.OrderPageRequest) []any { return []any{r.ActivityID, r.SKUID, r.After, r.Limit} },
-		func(row pgx.CollectableRow) (o reconcile.Order, err error) {
+		func(row pgx.CollectableRow) (o stockcount.Order, err error) {
 			err = row.Scan(orderRowColumns(&o)...)
 			return o, err
 		})
@@ -105,18 +104,18 @@ const orderRowsSQL = `SELECT reservation_id, coalesce(request_id, ''), coalesce(
 		FROM seckill.order_evidence WHERE activity_id = $1 AND sku_id = $2 AND reservation_id > $3
 		ORDER BY reservation_id LIMIT $4`
 
-func orderRowColumns(o *reconcile.Order) []any {
+func orderRowColumns(o *stockcount.Order) []any {
 	return []any{&o.ReservationID, &o.RequestID, &o.UserID, &o.Version, &o.Bucket}
 }
 
-func orderRows(ctx context.Context, db querier, activityID, skuID, after string, limit int) ([]reconcile.Order, error) {
+func orderRows(ctx context.Context, db querier, activityID, skuID, after string, limit int) ([]stockcount.Order, error) {
 	rows, err := db.Query(ctx, orderRowsSQL, activityID, skuID, after, limit)
 	if err != nil {
 		return nil, err
 	}
-	var o reconcile.Order
+	var o stockcount.Order
 	const usualPage = 1000
-	orders := make([]reconcile.Order, 0, min(limit, usualPage))
+	orders := make([]stockcount.Order, 0, min(limit, usualPage))
 	_, err = pgx.ForEachRow(rows, orderRowColumns(&o), func() error {
 		orders = append(orders, o)
 		return nil

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -172,7 +172,7 @@ func (s *Store) SoldReservations(ctx context.Context, activityID string, version
 	)
 
 	err = inBatches(ctx, snapshot.tx, slices.Sorted(maps.Keys(versions)), func(skuID string, batch *pgx.Batch) {
-		args := skuArgs(reconcile.OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: versions[skuID]})
+		args := skuArgs(stockcount.OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: versions[skuID]})
 		eachRow(batch.Queue(orderPlacesSQL, args...), []any{&id, &place.UserID, &place.Version, &place.Bucket}, func() {
 			sold.Ordered[skuID] = append(sold.Ordered[skuID], id)
 
@@ -227,7 +227,7 @@ const orderedSQL = `SELECT reservation_id FROM seckill.order_evidence WHERE ` + 
 // OrderedReservations lists the reservations whose orders name one of a SKU's versions, or none.
 func (s *Store) OrderedReservations(ctx context.Context, activityID, skuID string, versions []int64) ([]string, error) {
 	return collect(ctx, s, "list the orders of a sale", pgx.RowTo[string], orderedSQL,
-		skuArgs(reconcile.OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: versions})...)
+		skuArgs(stockcount.OrderWalk{ActivityID: activityID, SKUID: skuID, Versions: versions})...)
 }
 
 // NewestOrderClaims lists the reservations that were ordered last.

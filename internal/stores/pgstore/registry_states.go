@@ -161,16 +161,16 @@ func chosenSKUs(activityID, skuID string) string {
 }
 
 // SKUs lists the registered SKUs for reconciliation, with all their versions and buckets. An empty id matches all.
-func (s Registry) SKUs(ctx context.Context, activityID, skuID string) ([]reconcile.SKU, error) {
+func (s Registry) SKUs(ctx context.Context, activityID, skuID string) ([]stockcount.SKU, error) {
 	return s.listSKUs(ctx, `SELECT DISTINCT activity_id, sku_id, NULL::bigint AS since FROM seckill.scope WHERE `+chosenSKUs(activityID, skuID),
 		activityID, skuID, reconcile.RetentionMargin)
 }
 
 // RetainedSKUs is [Registry.SKUs] without past sales, whose retention had ended by the given time and by PostgreSQL's,
 // and which Redis has dropped if they were imported.
-// One past version of a SKU stands for all before it: see [reconcile.SKU].Since. If all sales are past, it lists the
+// One past version of a SKU stands for all before it: see [stockcount.SKU].Since. If all sales are past, it lists the
 // SKU that was retained longest, so that the caller can tell that from an empty registry.
-func (s Registry) RetainedSKUs(ctx context.Context, activityID, skuID string, after time.Time) ([]reconcile.SKU, error) {
+func (s Registry) RetainedSKUs(ctx context.Context, activityID, skuID string, after time.Time) ([]stockcount.SKU, error) {
 	return s.listSKUs(ctx, `
 		WITH retained AS (
 			SELECT activity_id, sku_id, min(activity_version) AS oldest FROM seckill.scope
@@ -185,7 +185,7 @@ func (s Registry) RetainedSKUs(ctx context.Context, activityID, skuID string, af
 }
 
 // listSKUs reads the SKUs that a query names, each from its version since on.
-func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]reconcile.SKU, error) {
+func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]stockcount.SKU, error) {
 	const action = "read the scope registry"
 	//nolint:unqueryvet // the outer query names the columns
 	rows, err := s.pool.Query(ctx, `
@@ -210,17 +210,17 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]r
 	if err != nil {
 		return nil, failed(action, err)
 	}
-	var skus []reconcile.SKU
-	var sku reconcile.SKU
+	var skus []stockcount.SKU
+	var sku stockcount.SKU
 	var since *int64
 	var anyAccepted bool
-	var v reconcile.Version
-	var b reconcile.Bucket
-	journal := stockcount.JournalField(&v)
+	var v stockcount.Version
+	var b reservation.Bucket
+	journal := &v.Journal
 	_, err = pgx.ForEachRow(rows, []any{
 		&anyAccepted, &sku.ActivityID, &sku.SKUID, &sku.Newest, &since, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt,
 		&v.Booked.Difference, &v.Booked.Withheld, &v.Booked.Offset, &v.Booked.Revision, &v.Booked.Followed,
-		&journal.WrittenOff, &journal.RepaidInRow, &journal.Gave, &journal.LeftOut, &v.Successor, &v.Kept, stockcount.LayoutField(&v), stockcount.RowServedEarlierField(&v),
+		&journal.WrittenOff, &journal.RepaidInRow, &journal.Gave, &journal.LeftOut, &v.Successor, &v.Kept, &v.Layout, &v.RowServedEarlier,
 		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied,
 	}, func() error {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != sku.ActivityID || skus[n-1].SKUID != sku.SKUID {

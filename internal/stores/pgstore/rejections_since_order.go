@@ -53,16 +53,13 @@ func (s *Store) RejectionsSince(ctx context.Context, activityID string, since ti
 		activityID, since, maxClaimsScanned, n)
 }
 
-// A SKUBuyer is a user who buys a SKU.
-type SKUBuyer = worker.SKUBuyer
-
 // BuyersWithOrders returns those of the buyers who have an order for their SKU in any version of the activity.
-func (s *Store) BuyersWithOrders(ctx context.Context, activityID string, buyers []SKUBuyer) ([]SKUBuyer, error) {
+func (s *Store) BuyersWithOrders(ctx context.Context, activityID string, buyers []worker.SKUBuyer) ([]worker.SKUBuyer, error) {
 	skus, users := make([]string, len(buyers)), make([]string, len(buyers))
 	for i, b := range buyers {
 		skus[i], users[i] = b.SKUID, storable(b.UserID)
 	}
-	return collect(ctx, s, "look for the orders of rejected buyers", pgx.RowToStructByPos[SKUBuyer], `
+	return collect(ctx, s, "look for the orders of rejected buyers", pgx.RowToStructByPos[worker.SKUBuyer], `
 		SELECT sku_id COLLATE "C", user_id COLLATE "C" FROM seckill.order_evidence WHERE activity_id = $1 AND sku_id = ANY ($2) AND user_id = ANY ($3)
 		INTERSECT SELECT unnest($4::text[]), unnest($3::text[])`, activityID, slices.Compact(slices.Sorted(slices.Values(skus))), users, skus)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -113,8 +113,8 @@ func (o *ShopOrders) with(how, from, sql string) string {
 	return "WITH order_evidence AS " + how + " (SELECT " + strings.Join(viewColumns, ", ") + " " + from + "), " + noClaims + withoutSchema.Replace(sql)
 }
 
-// Freeze implements [reconcile.Orders].
-func (o *ShopOrders) Freeze(ctx context.Context) (reconcile.Frozen, error) {
+// Freeze implements [stockcount.Orders].
+func (o *ShopOrders) Freeze(ctx context.Context) (stockcount.Frozen, error) {
 	frozen, err := o.shop.store.freeze(ctx)
 	if err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func (o *ShopOrders) OrderPage(ctx context.Context, activityID, skuID, after str
 }
 
 // OrderRows implements [reconcile.OrderRows].
-func (o *ShopOrders) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) (orders []reconcile.Order, _ error) {
+func (o *ShopOrders) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) (orders []stockcount.Order, _ error) {
 	err := o.shop.Read(ctx, "read a page of the orders", func(tx pgx.Tx) (err error) {
 		orders, err = orderRows(ctx, rewriting{tx, o.bySKU}, activityID, skuID, after, limit)
 		return err

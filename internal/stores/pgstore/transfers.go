@@ -31,9 +31,9 @@ func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Ver
 		return nil, failed(action, err)
 	}
 	var versions []transfer.Version
-	at := map[transfer.Key]int{}
+	at := map[reservation.VersionID]int{}
 	var v transfer.Version
-	var b transfer.Bucket
+	var b reservation.Bucket
 	_, err = pgx.ForEachRow(rows, []any{
 		&v.Key.ActivityID, &v.Key.SKUID, &v.Key.Version, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt, &v.RetentionUntil, &v.ReadAt,
 		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied,

@@ -19,7 +19,7 @@ import (
 )
 
 // sellingIn registers a version with 10 units in each bucket. until is the time left to the end of its retention.
-func sellingIn(t *testing.T, db database, version, buckets int64, until time.Duration) transfer.Key {
+func sellingIn(t *testing.T, db database, version, buckets int64, until time.Duration) reservation.VersionID {
 	t.Helper()
 	now := time.Now().UTC().Truncate(time.Millisecond)
 	v := reservation.Version{
@@ -33,10 +33,10 @@ func sellingIn(t *testing.T, db database, version, buckets int64, until time.Dur
 	if err := db.store.Registry.RegisterVersion(t.Context(), v, all, "ann"); err != nil {
 		t.Fatal(err)
 	}
-	return transfer.Key{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: version}
+	return reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: version}
 }
 
-func journalled(key transfer.Key, id string) transfer.Transfer {
+func journalled(key reservation.VersionID, id string) transfer.Transfer {
 	return transfer.Transfer{ID: id, Key: key, Donor: 0, Receiver: 1, Amount: 3, State: transfer.Planned, Reason: "skewed", CreatedBy: "ann"}
 }
 
@@ -206,7 +206,7 @@ func TestTransferVersions(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := found[0]
-	want := []transfer.Bucket{{ID: 0, Initial: 10, Confirmed: true, RetentionMS: v.RetentionUntil.UnixMilli(), State: "ACTIVE"}, {ID: 1, Initial: 10, Confirmed: true, RetentionMS: v.RetentionUntil.UnixMilli(), State: "ACTIVE", Held: true}}
+	want := []reservation.Bucket{{ID: 0, Initial: 10, Confirmed: true, RetentionMS: v.RetentionUntil.UnixMilli(), State: "ACTIVE"}, {ID: 1, Initial: 10, Confirmed: true, RetentionMS: v.RetentionUntil.UnixMilli(), State: "ACTIVE", Held: true}}
 	if diff := cmp.Diff(want, v.Buckets); diff != "" || v.Allocated != 20 || v.Count != 2 || v.ReadAt.IsZero() {
 		t.Errorf("version %+v\n%s", v, diff)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/migrations"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -139,7 +139,7 @@ func readViews(t *testing.T, store *pgstore.Store, v reservation.VersionID) stri
 		rows.Serving[v].ShownUnder == v, own[v].Sold, watched[v].Sold, stock.Sold, stock.Total, free, len(cancelled[v]), sold)
 }
 
-func soldCounters(ctx context.Context, store *pgstore.Store, v reservation.VersionID) ([]reconcile.SoldCounter, error) {
+func soldCounters(ctx context.Context, store *pgstore.Store, v reservation.VersionID) ([]stockcount.SoldCounter, error) {
 	snapshot, err := store.Freeze(ctx)
 	if err != nil {
 		return nil, err

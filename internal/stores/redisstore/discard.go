@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -94,8 +94,8 @@ func (s *Store) namedMembers(ctx context.Context, scope reservation.Scope, known
 		return nil, nil, err
 	}
 	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-		for next := (reconcile.PageRequest{Scope: scope, Limit: keysPerScan}); !next.Cursor.End; {
-			reply := s.IndexPages(ctx, index, []reconcile.PageRequest{next})[0]
+		for next := (stockcount.PageRequest{Scope: scope, Limit: keysPerScan}); !next.Cursor.End; {
+			reply := s.IndexPages(ctx, index, []stockcount.PageRequest{next})[0]
 			if reply.Err != nil {
 				return nil, nil, reply.Err
 			}

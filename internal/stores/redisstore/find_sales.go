@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -76,11 +76,11 @@ func (s *Store) HeldVersions(ctx context.Context, versions []reservation.Version
 			continue
 		}
 		v := unnumbered[i]
-		for _, v.Version = range numbersNear(reconcile.SKU{}, current.number) {
+		for _, v.Version = range numbersNear(stockcount.SKU{}, current.number) {
 			tried[v] = true
 		}
 	}
-	var reply reconcile.UnregisteredReply
+	var reply stockcount.UnregisteredReply
 	var suspects []suspect
 	for v := range maps.Keys(tried) {
 		suspects = append(suspects, suspect{&reply, v.Scope(0)})

@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -46,12 +46,12 @@ func (s *Store) Buckets(ctx context.Context, v reservation.VersionID) ([]ScopeKe
 
 // OtherVersions finds the versions of each SKU that Redis holds beside the given ones. Unlike [Store.Unregistered] it
 // also looks below the oldest of them and above current_version, since a shop's own tool leaves versions there.
-func (s *Store) OtherVersions(ctx context.Context, skus []reconcile.SKU) ([][]reconcile.Version, []error) {
+func (s *Store) OtherVersions(ctx context.Context, skus []stockcount.SKU) ([][]stockcount.Version, []error) {
 	activities := make([]string, len(skus))
 	for i, k := range skus {
 		activities[i] = k.ActivityID
 	}
-	held := make([]reconcile.UnregisteredReply, len(skus))
+	held := make([]stockcount.UnregisteredReply, len(skus))
 	var suspects []suspect
 	for i, current := range s.currentVersions(ctx, activities) {
 		for _, n := range numbersNear(skus[i], current.number) {
@@ -59,7 +59,7 @@ func (s *Store) OtherVersions(ctx context.Context, skus []reconcile.SKU) ([][]re
 		}
 	}
 	s.findHeld(ctx, suspects)
-	versions, errs := make([][]reconcile.Version, len(skus)), make([]error, len(skus))
+	versions, errs := make([][]stockcount.Version, len(skus)), make([]error, len(skus))
 	for i := range skus {
 		versions[i], errs[i] = s.describeHeld(ctx, held[i])
 	}
@@ -67,11 +67,11 @@ func (s *Store) OtherVersions(ctx context.Context, skus []reconcile.SKU) ([][]re
 }
 
 // describeHeld reads the buckets and the start of each version that was found.
-func (s *Store) describeHeld(ctx context.Context, held reconcile.UnregisteredReply) ([]reconcile.Version, error) {
+func (s *Store) describeHeld(ctx context.Context, held stockcount.UnregisteredReply) ([]stockcount.Version, error) {
 	if held.Err != nil {
 		return nil, held.Err
 	}
-	var versions []reconcile.Version
+	var versions []stockcount.Version
 	for _, scope := range held.Scopes {
 		buckets, err := s.Buckets(ctx, scope.VersionID())
 		if err != nil {
@@ -80,12 +80,12 @@ func (s *Store) describeHeld(ctx context.Context, held reconcile.UnregisteredRep
 		if len(buckets) == 0 { // it has just expired
 			continue
 		}
-		v := reconcile.Version{Number: scope.Version, Count: int64(len(buckets))}
+		v := stockcount.Version{Number: scope.Version, Count: int64(len(buckets))}
 		if ms, err := reservation.ParseNumber(buckets[0].Meta["starts_at_ms"]); err == nil {
 			v.StartsAt = time.UnixMilli(ms)
 		}
 		for id := range v.Count {
-			v.Buckets = append(v.Buckets, reconcile.Bucket{ID: id})
+			v.Buckets = append(v.Buckets, reservation.Bucket{ID: id})
 		}
 		versions = append(versions, v)
 	}
@@ -94,7 +94,7 @@ func (s *Store) describeHeld(ctx context.Context, held reconcile.UnregisteredRep
 
 // numbersNear returns the version numbers to try: the next one after the highest known, those below it, and the
 // neighbours of the current one and of the SKU's own.
-func numbersNear(k reconcile.SKU, current int64) []int64 {
+func numbersNear(k stockcount.SKU, current int64) []int64 {
 	near := map[int64]bool{current - 1: true, current: true, current + 1: true}
 	for back := range int64(versionsChecked + 1) {
 		near[max(current, k.Newest)+1-back] = true
@@ -117,8 +117,8 @@ const versionsChecked = 100
 //
 // A reply has an error if current_version is unreadable or too far ahead to try every number. Its scopes are still
 // valid.
-func (s *Store) Unregistered(ctx context.Context, skus []reconcile.SKU) []reconcile.UnregisteredReply {
-	replies := make([]reconcile.UnregisteredReply, len(skus))
+func (s *Store) Unregistered(ctx context.Context, skus []stockcount.SKU) []stockcount.UnregisteredReply {
+	replies := make([]stockcount.UnregisteredReply, len(skus))
 	var suspects []suspect
 	for page := range slices.Chunk(replies, scopesAtOnce) {
 		activities := make([]string, len(page))
@@ -142,7 +142,7 @@ func (s *Store) Unregistered(ctx context.Context, skus []reconcile.SKU) []reconc
 }
 
 // unregistered returns the version numbers to try.
-func (c currentVersion) unregistered(k reconcile.SKU) ([]int64, error) {
+func (c currentVersion) unregistered(k stockcount.SKU) ([]int64, error) {
 	if c.none || c.err != nil {
 		return nil, c.err
 	}
@@ -167,7 +167,7 @@ func (c currentVersion) unregistered(k reconcile.SKU) ([]int64, error) {
 
 // suspect is bucket 0 of an unregistered version, with the reply to add it to if it exists.
 type suspect struct {
-	reply *reconcile.UnregisteredReply
+	reply *stockcount.UnregisteredReply
 	scope reservation.Scope
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -17,12 +17,12 @@ const neverExpires = -1
 
 // MemberStates reads reservations with their index entries, user keys and request results. User and request
 // come from the hash, or from the query if the hash is missing or malformed.
-func (s *Store) MemberStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
+func (s *Store) MemberStates(ctx context.Context, queries []stockcount.MemberQuery) []stockcount.MemberState {
 	return s.ScannedStates(ctx, queries, make([]string, len(queries)))
 }
 
 // ScannedStates implements [reconcile.ScannedMembers].
-func (s *Store) ScannedStates(ctx context.Context, queries []reconcile.MemberQuery, scanned []string) []reconcile.MemberState {
+func (s *Store) ScannedStates(ctx context.Context, queries []stockcount.MemberQuery, scanned []string) []stockcount.MemberState {
 	states := s.hashStates(ctx, queries)
 	type commands struct {
 		userKeyExpiry *redis.IntCmd
@@ -71,7 +71,7 @@ func (s *Store) ScannedStates(ctx context.Context, queries []reconcile.MemberQue
 
 // AnyMemberKey reports whether any key exists that could hold the members' hashes, user markers or request results.
 // It takes one command for each scope, so it spares [Store.MemberStates] where none is expected.
-func (s *Store) AnyMemberKey(ctx context.Context, queries []reconcile.MemberQuery) (bool, error) {
+func (s *Store) AnyMemberKey(ctx context.Context, queries []stockcount.MemberQuery) (bool, error) {
 	keys := map[reservation.Scope][]string{}
 	for _, q := range queries {
 		keys[q.Scope] = append(keys[q.Scope],
@@ -93,7 +93,7 @@ func (s *Store) AnyMemberKey(ctx context.Context, queries []reconcile.MemberQuer
 }
 
 // hashStates is the first half of MemberStates: the hashes with their expiries and index entries.
-func (s *Store) hashStates(ctx context.Context, queries []reconcile.MemberQuery) []reconcile.MemberState {
+func (s *Store) hashStates(ctx context.Context, queries []stockcount.MemberQuery) []stockcount.MemberState {
 	drained := s.drained(ctx, queries)
 	pipe := s.reading.Pipeline()
 	members, expiries := make([]queuedMember, len(queries)), make([]*redis.IntCmd, len(queries))
@@ -102,7 +102,7 @@ func (s *Store) hashStates(ctx context.Context, queries []reconcile.MemberQuery)
 		expiries[i] = pttl(ctx, pipe, members[i].key)
 	}
 	s.exec(ctx, pipe)
-	states := make([]reconcile.MemberState, len(queries))
+	states := make([]stockcount.MemberState, len(queries))
 	for i, q := range queries {
 		state := &states[i]
 		state.Member, state.Err = members[i].value(q.Ref)
@@ -144,7 +144,7 @@ func (s *Store) Members(ctx context.Context, refs []reservation.Ref) []MemberRep
 
 // drained finds the scopes whose indexes are both empty, as after a sale. That saves two commands for each
 // reservation. For a few reservations it is not worth the round trip.
-func (s *Store) drained(ctx context.Context, queries []reconcile.MemberQuery) map[reservation.Scope]bool {
+func (s *Store) drained(ctx context.Context, queries []stockcount.MemberQuery) map[reservation.Scope]bool {
 	const few = 32
 	if len(queries) <= few {
 		return nil
@@ -233,8 +233,8 @@ var heldFields = []string{"status", "reservation_id", "request_id"}
 
 // Held reports which reservations' hashes exist, and which of them are not RELEASED. A key of another type is a
 // malformed reservation, whose unit is not given back.
-func (s *Store) Held(ctx context.Context, refs []reservation.Ref) []reconcile.HeldReply {
-	replies := make([]reconcile.HeldReply, len(refs))
+func (s *Store) Held(ctx context.Context, refs []reservation.Ref) []stockcount.HeldReply {
+	replies := make([]stockcount.HeldReply, len(refs))
 	pipe := s.reading.Pipeline()
 	cmds := make([]*redis.SliceCmd, len(refs))
 	for i, r := range refs {

@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -34,5 +34,5 @@ func TestARefusedLoginIsNotAnEmptyReply(t *testing.T) {
 	refused("Markers", store.UserKeys(ctx, []reservation.Scope{scope}, "u")[0].Err)
 	refused("Due", store.Due(ctx, reservation.SendPending, store.Occupied(ctx, reservation.SendPending, []reservation.Scope{scope}))[scope])
 	refused("Held", store.Held(ctx, refs)[0].Err)
-	refused("MemberStates", store.MemberStates(ctx, []reconcile.MemberQuery{{Ref: refs[0], UserID: "u", RequestID: "q"}})[0].Err)
+	refused("MemberStates", store.MemberStates(ctx, []stockcount.MemberQuery{{Ref: refs[0], UserID: "u", RequestID: "q"}})[0].Err)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -91,7 +92,7 @@ func (s *Store) Results(ctx context.Context, results []reconcile.RequestResult) 
 }
 
 // OwnResults reads the results of the reservations' own requests.
-func (s *Store) OwnResults(ctx context.Context, queries []reconcile.MemberQuery) []string {
+func (s *Store) OwnResults(ctx context.Context, queries []stockcount.MemberQuery) []string {
 	requests := make([]string, len(queries))
 	hashes := make([]*redis.StringCmd, len(queries))
 	pipe := s.reading.Pipeline()
@@ -129,7 +130,7 @@ type queuedResult struct {
 }
 
 // queueResults queues the reads of the queries' requests, with one command for each shard. It skips empty requests.
-func (s *Store) queueResults(ctx context.Context, pipe redis.Pipeliner, queries []reconcile.MemberQuery, requests []string) []queuedResult {
+func (s *Store) queueResults(ctx context.Context, pipe redis.Pipeliner, queries []stockcount.MemberQuery, requests []string) []queuedResult {
 	type shard struct {
 		scope  reservation.Scope
 		number int
@@ -241,7 +242,7 @@ func (s *Store) usedShards(ctx context.Context, scope reservation.Scope) (used [
 // shardWalk is how far one shard has been read.
 type shardWalk struct {
 	key    string
-	cursor reconcile.Cursor
+	cursor stockcount.Cursor
 	fields []string
 	err    error
 }

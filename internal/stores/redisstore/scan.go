@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -18,14 +18,14 @@ type page struct {
 	scope  reservation.Scope
 	key    string
 	kind   lua.ScanKind
-	cursor reconcile.Cursor
+	cursor stockcount.Cursor
 	limit  int // a hint
 }
 
 // scanned is a page of a key, or why it could not be read.
 type scanned struct {
 	items  []string // field, value, … or member, score, … or key, …
-	cursor reconcile.Cursor
+	cursor stockcount.Cursor
 	err    error
 }
 
@@ -36,7 +36,7 @@ const (
 )
 
 // scan reads pages of keys. All walks must use it: if another server process answers than gave
-// the cursor, the page is dropped and the key starts over (see [reconcile.Cursor]).
+// the cursor, the page is dropped and the key starts over (see [stockcount.Cursor]).
 func (s *Store) scan(ctx context.Context, pages []page) []scanned {
 	replies := make([]scanned, len(pages))
 	batch := s.reader.Batch()
@@ -71,7 +71,7 @@ func (s *Store) scanHashes(ctx context.Context, pages []page) []scanned {
 	pipe := s.reading.Pipeline()
 	tries := make([]*redis.ScanCmd, len(pages))
 	for i, p := range pages {
-		if p.cursor == (reconcile.Cursor{}) && p.limit <= tinyPage {
+		if p.cursor == (stockcount.Cursor{}) && p.limit <= tinyPage {
 			tries[i] = pipe.HScan(ctx, p.key, 0, "", int64(max(p.limit, 1)))
 		}
 	}
@@ -102,22 +102,22 @@ func wholeHash(try *redis.ScanCmd) (_ scanned, final bool) {
 		_, answered := errors.AsType[redis.Error](err)
 		return scanned{err: err}, !answered
 	}
-	return scanned{items: items, cursor: reconcile.Cursor{End: true}}, position == 0
+	return scanned{items: items, cursor: stockcount.Cursor{End: true}}, position == 0
 }
 
 // ExpiryPages reads pages of reservation_expiry. ZSCAN and not a range by
 // score: while workers move scores, only ZSCAN meets every member that stays.
-func (s *Store) ExpiryPages(ctx context.Context, requests []reconcile.PageRequest) []reconcile.PageReply {
+func (s *Store) ExpiryPages(ctx context.Context, requests []stockcount.PageRequest) []stockcount.PageReply {
 	return s.IndexPages(ctx, reservation.ReservationExpiry, requests)
 }
 
 // IndexPages is ExpiryPages for either index.
-func (s *Store) IndexPages(ctx context.Context, index reservation.Index, requests []reconcile.PageRequest) []reconcile.PageReply {
+func (s *Store) IndexPages(ctx context.Context, index reservation.Index, requests []stockcount.PageRequest) []stockcount.PageReply {
 	pages := make([]page, len(requests))
 	for i, r := range requests {
 		pages[i] = page{r.Scope, s.keys.Index(r.Scope, index), lua.ScanSortedSet, r.Cursor, r.Limit}
 	}
-	replies := make([]reconcile.PageReply, len(requests))
+	replies := make([]stockcount.PageReply, len(requests))
 	scanned := s.scan(ctx, pages)
 	for i, r := range requests {
 		reply := scanned[i]

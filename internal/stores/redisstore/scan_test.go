@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -101,8 +102,8 @@ func (e *every) around(_ context.Context, _ []redis.Cmder, send func() error) er
 func walks(store *redisstore.Store, scope reservation.Scope, ids []string) map[string]func(context.Context) (map[string]bool, error) {
 	index := func(ctx context.Context, index reservation.Index) (map[string]bool, error) {
 		met := map[string]bool{}
-		for cursor := (reconcile.Cursor{}); !cursor.End; {
-			reply := store.IndexPages(ctx, index, []reconcile.PageRequest{{Scope: scope, Cursor: cursor, Limit: 300}})[0]
+		for cursor := (stockcount.Cursor{}); !cursor.End; {
+			reply := store.IndexPages(ctx, index, []stockcount.PageRequest{{Scope: scope, Cursor: cursor, Limit: 300}})[0]
 			if reply.Err != nil {
 				return nil, reply.Err
 			}
@@ -144,7 +145,7 @@ func walks(store *redisstore.Store, scope reservation.Scope, ids []string) map[s
 		},
 		"ResultPages": func(ctx context.Context) (map[string]bool, error) {
 			met := map[string]bool{}
-			for cursor := (reconcile.Cursor{}); !cursor.End; {
+			for cursor := (stockcount.Cursor{}); !cursor.End; {
 				reply := store.ResultPages(ctx, []reconcile.ShardRequest{{Scope: scope, Cursor: cursor, Limit: 300}})[0]
 				if reply.Err != nil {
 					return nil, reply.Err
@@ -226,7 +227,7 @@ func TestWalksOverAChangeOfTheServer(t *testing.T) {
 		}
 		trips.n, trips.met, trips.do = 1, 0, once.do
 		met, err = walk(t.Context())
-		if _, changing := errors.AsType[*reconcile.ServersChangeError](err); !changing {
+		if _, changing := errors.AsType[*stockcount.ServersChangeError](err); !changing {
 			t.Errorf("%s while the server changes all the time: %d of %d, %v", name, len(met), len(ids), err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/pipeline"
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -57,8 +57,8 @@ func (s *Store) ScopeKeys(ctx context.Context, scopes []reservation.Scope) ([]Sc
 }
 
 // Immortal lists the keys without an expiry among meta, stock, soldout, the indexes and the request shards.
-func (s *Store) Immortal(ctx context.Context, scopes []reservation.Scope) []reconcile.FieldsReply {
-	replies := make([]reconcile.FieldsReply, len(scopes))
+func (s *Store) Immortal(ctx context.Context, scopes []reservation.Scope) []stockcount.FieldsReply {
+	replies := make([]stockcount.FieldsReply, len(scopes))
 	pipe := s.reading.Pipeline()
 	keys := make([][]string, len(scopes))
 	cmds := make([][]*redis.IntCmd, len(scopes))
@@ -95,8 +95,8 @@ var metaFields = []string{
 }
 
 // MissingFields names what the scopes lack of meta and stock. A pending end is not missing.
-func (s *Store) MissingFields(ctx context.Context, scopes []reservation.Scope) []reconcile.FieldsReply {
-	replies := make([]reconcile.FieldsReply, len(scopes))
+func (s *Store) MissingFields(ctx context.Context, scopes []reservation.Scope) []stockcount.FieldsReply {
+	replies := make([]stockcount.FieldsReply, len(scopes))
 	keys := []struct {
 		name   string
 		fields []string

@@ -11,14 +11,14 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/lua"
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Stocks reads each scope's numbers at one instant. If snapshot.lua refuses a scope, it reads the fields one by
 // one to say what is wrong.
-func (s *Store) Stocks(ctx context.Context, scopes []reservation.Scope) []reconcile.StockReply {
-	replies := make([]reconcile.StockReply, len(scopes))
+func (s *Store) Stocks(ctx context.Context, scopes []reservation.Scope) []stockcount.StockReply {
+	replies := make([]stockcount.StockReply, len(scopes))
 	if err := s.refuseReplica(ctx); err != nil {
 		for i := range replies {
 			replies[i].Err = err
@@ -42,22 +42,22 @@ func (s *Store) Stocks(ctx context.Context, scopes []reservation.Scope) []reconc
 	return replies
 }
 
-func stockOf(r lua.SnapshotReply) reconcile.Stock {
+func stockOf(r lua.SnapshotReply) stockcount.Stock {
 	orMissing := func(n int64) int64 {
 		if n == lua.Missing {
-			return reconcile.Missing
+			return stockcount.Missing
 		}
 		return n
 	}
-	return withReleased(reconcile.Stock{
+	return withReleased(stockcount.Stock{
 		Initial: orMissing(r.Initial), Available: orMissing(r.Available), Reserved: orMissing(r.Reserved),
 		ReleasedTotal: orMissing(r.ReleasedTotal), SendPending: r.Pending, Expiry: r.Expiry, ReturnedTotal: r.ReturnedTotal,
 	})
 }
 
 // withReleased sets a missing released_total of an existing stock to 0. The first release creates the field.
-func withReleased(s reconcile.Stock) reconcile.Stock {
-	if s.ReleasedTotal == reconcile.Missing && s.Initial != reconcile.Missing {
+func withReleased(s stockcount.Stock) stockcount.Stock {
+	if s.ReleasedTotal == stockcount.Missing && s.Initial != stockcount.Missing {
 		s.ReleasedTotal = 0
 	}
 	return s
@@ -66,7 +66,7 @@ func withReleased(s reconcile.Stock) reconcile.Stock {
 var stockFields = []string{"initial", "available", "reserved", "released_total"}
 
 // explain reads the scopes that snapshot.lua refused. The read need not be atomic: no script changes such a stock.
-func (s *Store) explain(ctx context.Context, scopes []reservation.Scope, which []int, replies []reconcile.StockReply) {
+func (s *Store) explain(ctx context.Context, scopes []reservation.Scope, which []int, replies []stockcount.StockReply) {
 	type commands struct {
 		stock           *redis.SliceCmd
 		pending, expiry *redis.IntCmd
@@ -113,12 +113,12 @@ func wrongKey(stock, pending, expiry error) string {
 }
 
 // parseStock parses the stock's fields, negative ones too, and describes the first that is not a number.
-func parseStock(stock *reconcile.Stock, values []any) (malformed string) {
+func parseStock(stock *stockcount.Stock, values []any) (malformed string) {
 	into := []*int64{&stock.Initial, &stock.Available, &stock.Reserved, &stock.ReleasedTotal}
 	for i, value := range values {
 		text, there := value.(string)
 		if !there {
-			*into[i] = reconcile.Missing
+			*into[i] = stockcount.Missing
 			continue
 		}
 		n, err := strconv.ParseInt(text, 10, 64)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -16,10 +16,10 @@ func TestUnregisteredVersions(t *testing.T) {
 	onEveryRedis(t, 1, func(s sale) {
 		t, known := s.t, s.scopes[0]
 		current := reservation.CurrentVersionKey(known.ActivityID)
-		sku := reconcile.SKU{ActivityID: known.ActivityID, SKUID: known.SKUID, Versions: []reconcile.Version{{Number: known.Version}}}
+		sku := stockcount.SKU{ActivityID: known.ActivityID, SKUID: known.SKUID, Versions: []stockcount.Version{{Number: known.Version}}}
 		held := func() []reservation.Scope {
 			t.Helper()
-			reply := s.store.Unregistered(t.Context(), []reconcile.SKU{sku})[0]
+			reply := s.store.Unregistered(t.Context(), []stockcount.SKU{sku})[0]
 			if reply.Err != nil {
 				t.Error(reply.Err)
 			}
@@ -55,11 +55,11 @@ func TestUnregisteredVersions(t *testing.T) {
 		}
 		// An imported version does not hide the unregistered ones before it.
 		set(v + 5)
-		sku.Versions = append(sku.Versions, reconcile.Version{Number: v + 5})
+		sku.Versions = append(sku.Versions, stockcount.Version{Number: v + 5})
 		if diff := cmp.Diff([]reservation.Scope{at(v + 1), at(v + 3)}, held()); diff != "" {
 			t.Error(diff)
 		}
-		sku.Versions = append(sku.Versions, reconcile.Version{Number: v + 1})
+		sku.Versions = append(sku.Versions, stockcount.Version{Number: v + 1})
 		if diff := cmp.Diff([]reservation.Scope{at(v + 3)}, held()); diff != "" {
 			t.Error(diff)
 		}
@@ -67,7 +67,7 @@ func TestUnregisteredVersions(t *testing.T) {
 		hold(at(v + 101).MetaKey())
 		for far, fails := range map[int64]bool{100: false, 101: true, 1_000_000_000: true} {
 			set(v + far)
-			if reply := s.store.Unregistered(t.Context(), []reconcile.SKU{sku})[0]; (reply.Err != nil) != fails {
+			if reply := s.store.Unregistered(t.Context(), []stockcount.SKU{sku})[0]; (reply.Err != nil) != fails {
 				t.Errorf("%d above the newest that is registered: %v", far, reply.Err)
 			} else if far == 101 && !slices.Contains(reply.Scopes, at(v+101)) {
 				t.Errorf("what is on sale is not named beside the error: %v", reply.Scopes)
@@ -84,7 +84,7 @@ func TestUnregisteredVersions(t *testing.T) {
 			t.Errorf("before the oldest version: %v", got)
 		}
 		s.client.Set(t.Context(), current, "eight", time.Hour)
-		if reply := s.store.Unregistered(t.Context(), []reconcile.SKU{sku})[0]; reply.Err == nil {
+		if reply := s.store.Unregistered(t.Context(), []stockcount.SKU{sku})[0]; reply.Err == nil {
 			t.Errorf("a version that is no number: %v", reply.Scopes)
 		}
 		s.client.Del(t.Context(), current)
@@ -100,9 +100,9 @@ func TestUnregisteredVersionsOfManySKUs(t *testing.T) {
 		t, known := s.t, s.scopes[0]
 		number := known.Version + 3
 		s.client.Set(t.Context(), reservation.CurrentVersionKey(known.ActivityID), number, time.Hour)
-		skus := make([]reconcile.SKU, 450)
+		skus := make([]stockcount.SKU, 450)
 		for i := range skus {
-			skus[i] = reconcile.SKU{ActivityID: known.ActivityID, SKUID: fmt.Sprintf("sku%d", i), Versions: []reconcile.Version{{Number: known.Version}}}
+			skus[i] = stockcount.SKU{ActivityID: known.ActivityID, SKUID: fmt.Sprintf("sku%d", i), Versions: []stockcount.Version{{Number: known.Version}}}
 		}
 		var want []reservation.Scope
 		for _, i := range []int{0, 199, 200, 449} {

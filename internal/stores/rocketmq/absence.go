@@ -23,7 +23,7 @@ func NewAbsenceSearch(own *RoutedEvidence) *AbsenceSearch {
 
 // Gather returns ABSENT after a complete search, and UNKNOWN if a later one may know more. Any other message is PENDING,
 // as are all behind a proxy. An absent message has ProbeNeeded if the group's offsets do not show acknowledgements.
-func (s *AbsenceSearch) Gather(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
+func (s *AbsenceSearch) Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	s.evidence.Forget(nowMS) // it keeps the window of the queries at hand
 
 	return s.evidence.Gather(ctx, nowMS, queries)

@@ -43,9 +43,6 @@ const (
 	UnknownDelayLevel     = "delay_level_unread"  // something waits in a delay level that cannot be pulled
 )
 
-// UnknownRetention means that a broker no longer keeps the whole window, and no copy was found in what it keeps.
-const UnknownRetention = reservation.CauseRetentionPassed
-
 // UnknownQueueUnreadable means that a message lies in a queue beyond the topic's read queues.
 const UnknownQueueUnreadable = CauseQueueUnreadable
 
@@ -61,7 +58,7 @@ func UnknownCauses() []string {
 	return []string{
 		UnknownInvalidQuery, UnknownNameServers, UnknownNoRoute, UnknownGroup, UnknownBroker,
 		UnknownBrokerMissing, UnknownQueueMissing, UnknownMasterMissing, UnknownRegistry, UnknownRefused,
-		UnknownProtocol, UnknownQueueChanged, UnknownBatchQueue, UnknownRetention, UnknownWindowTooLarge,
+		UnknownProtocol, UnknownQueueChanged, UnknownBatchQueue, reservation.CauseRetentionPassed, UnknownWindowTooLarge,
 		UnknownInterrupted, UnknownClockSkew, UnknownDispatchBehind, UnknownTimerWheel, UnknownPOP,
 		UnknownOffsetBeyond, UnknownDelayLevel, UnknownKey, UnknownQueueUnreadable,
 	}
@@ -80,9 +77,6 @@ const (
 	// confirmsAtOnce is how many hits are confirmed at once on one broker.
 	confirmsAtOnce = 32
 )
-
-// Query asks for the evidence of one message.
-type Query = reservation.MessageQuery
 
 // Evidence locates order messages in RocketMQ. It caches what it has swept, so keep one for the life of the
 // daemon. It is safe for concurrent use; passes run one at a time.
@@ -200,11 +194,11 @@ func (e *Evidence) giveBack() { e.turn <- struct{}{} }
 // into PENDING, which is safe. fencer.settle covers messages that are stored after the sweep.
 //
 // All this needs brokers that answer directly, and consumers that pull. Otherwise see [pass.runProbing].
-func (e *Evidence) Gather(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
+func (e *Evidence) Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	return e.gather(ctx, nowMS, queries, true)
 }
 
-func (e *Evidence) gather(ctx context.Context, nowMS int64, queries []Query, delayed bool) map[string]reservation.MessageEvidence {
+func (e *Evidence) gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery, delayed bool) map[string]reservation.MessageEvidence {
 	if len(queries) == 0 {
 		return map[string]reservation.MessageEvidence{}
 	}
@@ -295,7 +289,7 @@ func (p *pass) concludeOne(i int) reservation.MessageEvidence {
 		return why.evidence()
 	}
 	e := m.found
-	e.OlderDeleted = p.uncovered(i, UnknownRetention) != nil
+	e.OlderDeleted = p.uncovered(i, reservation.CauseRetentionPassed) != nil
 	if !m.any {
 		e = reservation.MessageEvidence{State: reservation.MessageAbsent}
 	}
@@ -343,7 +337,7 @@ func (p *pass) deleted(i int) *problem {
 		if b.name != newest.queue.broker {
 			storeMS -= p.e.cfg.SweepMargin.Milliseconds() // its clock may differ
 		}
-		if why := b.uncovered(i, UnknownRetention); why != nil && storeMS < b.info.EarliestMS {
+		if why := b.uncovered(i, reservation.CauseRetentionPassed); why != nil && storeMS < b.info.EarliestMS {
 			return why
 		}
 	}

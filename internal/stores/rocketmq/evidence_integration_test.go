@@ -151,7 +151,7 @@ func TestAGroupOrTopicThatDoesNotExistIsUnknown(t *testing.T) {
 
 	b.evidence = b.newEvidence(b.cfg)
 	b.want(reservation.MessageUnknown, rocketmq.UnknownInvalidQuery,
-		rocketmq.Query{MessageID: "a|b", ReservedAtMS: nowMS()}, rocketmq.Query{MessageID: "a"})
+		reservation.MessageQuery{MessageID: "a|b", ReservedAtMS: nowMS()}, reservation.MessageQuery{MessageID: "a"})
 	b.want(reservation.MessagePending, "", sent...)
 }
 
@@ -161,13 +161,13 @@ func TestAPositionOnABrokerNobodySaw(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 2)
 	sent := b.send(2)
-	down := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS(), Sends: 1, Position: "broker-that-died,0,5,7F0000010000278F0000000000000ABC"}
+	down := reservation.MessageQuery{MessageID: b.ids(1)[0], ReservedAtMS: nowMS(), Sends: 1, Position: "broker-that-died,0,5,7F0000010000278F0000000000000ABC"}
 	again := down
 	again.MessageID, again.Sends = b.ids(1)[0], 4
 	wantDown := func(state reservation.MessageState, cause string) {
 		t.Helper()
-		found := b.gather(append([]rocketmq.Query{down, again}, sent...))
-		for _, q := range []rocketmq.Query{down, again} {
+		found := b.gather(append([]reservation.MessageQuery{down, again}, sent...))
+		for _, q := range []reservation.MessageQuery{down, again} {
 			if e := found[q.MessageID]; e.State != state || e.Cause != cause {
 				t.Errorf("after %d sends: %+v, want %s %s", q.Sends, e, state, cause)
 			}
@@ -194,7 +194,7 @@ func TestPassedOffsetsProveNothingForPOP(t *testing.T) {
 	b.evidence = b.newEvidence(b.cfg)
 	b.want(reservation.MessageUnknown, rocketmq.UnknownPOP, sent...)
 	b.want(reservation.MessagePending, "", waiting...)
-	b.want(reservation.MessageUnknown, rocketmq.UnknownPOP, rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()})
+	b.want(reservation.MessageUnknown, rocketmq.UnknownPOP, reservation.MessageQuery{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()})
 }
 
 func TestOffsetsThatWereReset(t *testing.T) {
@@ -292,7 +292,7 @@ func TestABrokerThatHangsIsBounded(t *testing.T) {
 			b := onNewTopic(t, 1)
 			proxies := proxyBrokers(t, b.stack)
 			onHealthy, onHung := b.sendTo(b.stack.Brokers()[0], 0), b.sendTo(b.stack.Brokers()[1], 0)
-			both, hung := []rocketmq.Query{onHealthy, onHung}, proxies.brokers[b.place(onHung).Broker]
+			both, hung := []reservation.MessageQuery{onHealthy, onHung}, proxies.brokers[b.place(onHung).Broker]
 			b.withShortestTimeout(proxies.config(b.cfg), func(e *rocketmq.Evidence) error {
 				before := allPending(t, e, unplaced(both))
 				hung.Set(faults)
@@ -393,7 +393,7 @@ func TestAMessageThatFailsDuringAPassIsNotConsumed(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 1)
 	var mu sync.Mutex
-	var failing rocketmq.Query
+	var failing reservation.MessageQuery
 	var countdown int
 	racing := b.newEvidence(tamperedRequests(t, b.stack, b.cfg, func(request *remoting.Command) {
 		mu.Lock()

@@ -12,7 +12,7 @@ import (
 func TestClocksThatDisagreeAreUnknown(t *testing.T) {
 	t.Parallel()
 	b := onNewTopic(t, 2)
-	absent := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()}
+	absent := reservation.MessageQuery{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()}
 	half := config.Default().RocketMQ.SweepMargin / 2
 	for _, tt := range []struct {
 		skew time.Duration
@@ -24,7 +24,7 @@ func TestClocksThatDisagreeAreUnknown(t *testing.T) {
 		{half + 30*time.Second, reservation.MessageUnknown},
 		{-half - 30*time.Second, reservation.MessageUnknown},
 	} {
-		e := gatherAt(t, b.evidence, tt.skew, []rocketmq.Query{absent})[absent.MessageID]
+		e := gatherAt(t, b.evidence, tt.skew, []reservation.MessageQuery{absent})[absent.MessageID]
 		if e.State != tt.want || (e.State == reservation.MessageUnknown && e.Cause != rocketmq.UnknownClockSkew) {
 			t.Errorf("Redis %s ahead: %+v, want %s", tt.skew, e, tt.want)
 		}

@@ -7,7 +7,7 @@ import (
 )
 
 // GatherWithoutDelayed is what [WithoutDelayed] does on each route.
-func (e *Evidence) GatherWithoutDelayed(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
+func (e *Evidence) GatherWithoutDelayed(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	return e.gather(ctx, nowMS, queries, false)
 }
 

@@ -216,20 +216,20 @@ func outgoing(ids []string) []rocketmq.Outgoing {
 
 // send sends new messages, all of which must be stored, and returns the
 // queries for them, with their positions.
-func (b *bench) send(n int) []rocketmq.Query {
+func (b *bench) send(n int) []reservation.MessageQuery {
 	b.t.Helper()
 	return b.sendIDs(b.ids(n))
 }
 
-func (b *bench) sendIDs(ids []string) []rocketmq.Query {
+func (b *bench) sendIDs(ids []string) []reservation.MessageQuery {
 	b.t.Helper()
 	reserved := nowMS()
-	queries := make([]rocketmq.Query, 0, len(ids))
+	queries := make([]reservation.MessageQuery, 0, len(ids))
 	for i, r := range decided(b.t, b.sender, outgoing(ids)) {
-		if r.Outcome != rocketmq.Stored || r.Position == "" || r.MessageID != ids[i] {
+		if r.Outcome != reservation.SendStored || r.Position == "" || r.MessageID != ids[i] {
 			b.t.Fatalf("send of %s: %+v", ids[i], r)
 		}
-		queries = append(queries, rocketmq.Query{MessageID: r.MessageID, ReservedAtMS: reserved, Sends: 1, Position: r.Position})
+		queries = append(queries, reservation.MessageQuery{MessageID: r.MessageID, ReservedAtMS: reserved, Sends: 1, Position: r.Position})
 	}
 	b.awaitQueued(queries)
 	return queries
@@ -246,7 +246,7 @@ func decided(t *testing.T, s *rocketmq.Sender, messages []rocketmq.Outgoing) []r
 		var again []rocketmq.Outgoing
 		var places []int
 		for i, r := range results {
-			if r.Outcome == rocketmq.Unavailable {
+			if r.Outcome == reservation.SendUnavailable {
 				again, places = append(again, messages[i]), append(places, i)
 			}
 		}
@@ -262,7 +262,7 @@ func decided(t *testing.T, s *rocketmq.Sender, messages []rocketmq.Outgoing) []r
 
 // awaitQueued waits until the messages are in their queues.
 // A broker acknowledges a message once it is in the log, and queues it a moment later.
-func (b *bench) awaitQueued(queries []rocketmq.Query) {
+func (b *bench) awaitQueued(queries []reservation.MessageQuery) {
 	b.t.Helper()
 	last := make(map[string]rocketmq.Position)
 	for _, q := range queries {
@@ -292,20 +292,20 @@ func (b *bench) awaitQueued(queries []rocketmq.Query) {
 
 func nowMS() int64 { return time.Now().UnixMilli() }
 
-func (b *bench) gather(queries []rocketmq.Query) map[string]reservation.MessageEvidence {
+func (b *bench) gather(queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	b.t.Helper()
 	return gather(b.t, b.evidence, queries)
 }
 
 // gather retries while the broker's queues lag behind its log.
 // That happens on a busy machine, and allows no conclusion.
-func gather(t *testing.T, e *rocketmq.Evidence, queries []rocketmq.Query) map[string]reservation.MessageEvidence {
+func gather(t *testing.T, e *rocketmq.Evidence, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	t.Helper()
 	return gatherAt(t, e, 0, queries)
 }
 
 // gatherAt is gather with the Redis clock ahead by the given duration.
-func gatherAt(t *testing.T, e *rocketmq.Evidence, ahead time.Duration, queries []rocketmq.Query) map[string]reservation.MessageEvidence {
+func gatherAt(t *testing.T, e *rocketmq.Evidence, ahead time.Duration, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	t.Helper()
 	for end := time.Now().Add(testLimit); ; {
 		found := gatherOnce(t, e, ahead, queries)
@@ -318,7 +318,7 @@ func gatherAt(t *testing.T, e *rocketmq.Evidence, ahead time.Duration, queries [
 	}
 }
 
-func gatherOnce(t *testing.T, e *rocketmq.Evidence, ahead time.Duration, queries []rocketmq.Query) map[string]reservation.MessageEvidence {
+func gatherOnce(t *testing.T, e *rocketmq.Evidence, ahead time.Duration, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testLimit)
 	defer cancel()
@@ -326,9 +326,9 @@ func gatherOnce(t *testing.T, e *rocketmq.Evidence, ahead time.Duration, queries
 }
 
 // want checks the evidence of all queries, as they are and without positions.
-func (b *bench) want(state reservation.MessageState, cause string, queries ...rocketmq.Query) {
+func (b *bench) want(state reservation.MessageState, cause string, queries ...reservation.MessageQuery) {
 	b.t.Helper()
-	for name, asked := range map[string][]rocketmq.Query{"with": queries, "without": unplaced(queries)} {
+	for name, asked := range map[string][]reservation.MessageQuery{"with": queries, "without": unplaced(queries)} {
 		found := b.gather(asked)
 		for _, q := range asked {
 			if e := found[q.MessageID]; e.State != state || e.Cause != cause {
@@ -339,7 +339,7 @@ func (b *bench) want(state reservation.MessageState, cause string, queries ...ro
 }
 
 // want2 expects one state when the queries' positions decide, and another when a sweep has to decide.
-func (b *bench) want2(placed, swept reservation.MessageState, cause string, queries ...rocketmq.Query) {
+func (b *bench) want2(placed, swept reservation.MessageState, cause string, queries ...reservation.MessageQuery) {
 	b.t.Helper()
 	for id, e := range b.gather(queries) {
 		if e.State != placed {
@@ -366,7 +366,7 @@ func (b *bench) commit(svc *devstack.Service, offset int64) {
 }
 
 // unplaced are the same queries without positions, so that the sweep decides.
-func unplaced(queries []rocketmq.Query) []rocketmq.Query {
+func unplaced(queries []reservation.MessageQuery) []reservation.MessageQuery {
 	queries = slices.Clone(queries)
 	for i := range queries {
 		queries[i].Position = ""
@@ -393,14 +393,14 @@ func (h *handled) add(msg *primitive.MessageExt) int {
 }
 
 // timesOf is how often the message was delivered.
-func (h *handled) timesOf(q rocketmq.Query) int {
+func (h *handled) timesOf(q reservation.MessageQuery) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.times[q.MessageID]
 }
 
 // await waits until each message was delivered at least the given number of times.
-func (h *handled) await(t *testing.T, times int, queries ...rocketmq.Query) {
+func (h *handled) await(t *testing.T, times int, queries ...reservation.MessageQuery) {
 	t.Helper()
 	timeout := time.After(testLimit)
 	for {
@@ -474,7 +474,7 @@ func (b *bench) consume(tag string, maxRetries int32, handle func(msg *primitive
 }
 
 // consumeUntil runs a consumer until all queries are in the state.
-func (b *bench) consumeUntil(state reservation.MessageState, queries []rocketmq.Query, maxRetries int32, handle func(msg *primitive.MessageExt, times int) consumer.ConsumeResult) {
+func (b *bench) consumeUntil(state reservation.MessageState, queries []reservation.MessageQuery, maxRetries int32, handle func(msg *primitive.MessageExt, times int) consumer.ConsumeResult) {
 	b.t.Helper()
 	h, stop := b.consume("*", maxRetries, handle)
 	defer stop()
@@ -482,7 +482,7 @@ func (b *bench) consumeUntil(state reservation.MessageState, queries []rocketmq.
 }
 
 // awaitConsumer waits until a running consumer has brought all queries to the state, at a location that contains place.
-func (b *bench) awaitConsumer(h *handled, state reservation.MessageState, place string, queries ...rocketmq.Query) {
+func (b *bench) awaitConsumer(h *handled, state reservation.MessageState, place string, queries ...reservation.MessageQuery) {
 	b.t.Helper()
 	stacktest.Eventually(b.t, func() error {
 		if err := h.storeOffsets(); err != nil {
@@ -492,7 +492,7 @@ func (b *bench) awaitConsumer(h *handled, state reservation.MessageState, place 
 	})
 }
 
-func (b *bench) allAre(state reservation.MessageState, place string, queries []rocketmq.Query) error {
+func (b *bench) allAre(state reservation.MessageState, place string, queries []reservation.MessageQuery) error {
 	b.t.Helper()
 	for id, e := range b.gather(unplaced(queries)) {
 		if e.State != state || !strings.Contains(e.Detail, place) {
@@ -505,7 +505,7 @@ func (b *bench) allAre(state reservation.MessageState, place string, queries []r
 func consumeAll(*primitive.MessageExt, int) consumer.ConsumeResult { return consumer.ConsumeSuccess }
 
 // eventually waits until the sweep sees the state.
-func (b *bench) eventually(state reservation.MessageState, queries ...rocketmq.Query) {
+func (b *bench) eventually(state reservation.MessageState, queries ...reservation.MessageQuery) {
 	b.t.Helper()
 	stacktest.Eventually(b.t, func() error { return b.allAre(state, "", queries) })
 }

@@ -27,7 +27,7 @@ func TestAnAbsurdQueueIsUnknown(t *testing.T) {
 	}))
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	e := b.gather([]rocketmq.Query{query})[query.MessageID]
+	e := b.gather([]reservation.MessageQuery{query})[query.MessageID]
 	runtime.ReadMemStats(&after)
 	if e.State != reservation.MessageUnknown || e.Cause != rocketmq.UnknownQueueChanged {
 		t.Errorf("%+v, want UNKNOWN %s", e, rocketmq.UnknownQueueChanged)

@@ -46,8 +46,8 @@ func TestHostileBrokersLeaveEverythingUnknown(t *testing.T) {
 			b.evidence = b.newEvidence(b.cfg)
 			began := time.Now()
 			for i := range 3 {
-				query := rocketmq.Query{MessageID: "m" + strconv.Itoa(i), ReservedAtMS: nowMS(), Sends: 1, Position: "b,0,5,7F00000100002A9F0000000000000123"}
-				e := b.gather([]rocketmq.Query{query})[query.MessageID]
+				query := reservation.MessageQuery{MessageID: "m" + strconv.Itoa(i), ReservedAtMS: nowMS(), Sends: 1, Position: "b,0,5,7F00000100002A9F0000000000000123"}
+				e := b.gather([]reservation.MessageQuery{query})[query.MessageID]
 				if e.State != reservation.MessageUnknown || e.Cause == "" {
 					t.Errorf("%+v, want UNKNOWN", e)
 				}
@@ -73,7 +73,7 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 			}
 		}
 	}
-	query := sent[slices.IndexFunc(sent, func(q rocketmq.Query) bool {
+	query := sent[slices.IndexFunc(sent, func(q reservation.MessageQuery) bool {
 		position, err := rocketmq.ParsePosition(q.Position)
 		return err == nil && position.Offset == 7 // past the records that are reported as deleted below
 	})]
@@ -94,7 +94,7 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 			case request.Code == remoting.RequestBrokerRuntimeInfo:
 				setJSON(reply, `"earliestMessageTimeStamp":`, `"`+strconv.FormatInt(query.ReservedAtMS, 10)+`"`)
 			}
-		}, rocketmq.UnknownRetention},
+		}, reservation.CauseRetentionPassed},
 		"all records were deleted": {func(request, reply *remoting.Command) {
 			switch {
 			case ofTopic(request, remoting.RequestTopicStats):
@@ -103,7 +103,7 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 			case request.Code == remoting.RequestBrokerRuntimeInfo:
 				setJSON(reply, `"earliestMessageTimeStamp":`, `"`+future+`"`)
 			}
-		}, rocketmq.UnknownRetention},
+		}, reservation.CauseRetentionPassed},
 		"records were deleted, and 4.9 does not say up to when": {func(request, reply *remoting.Command) {
 			switch {
 			case ofTopic(request, remoting.RequestTopicStats):
@@ -113,7 +113,7 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 			case request.Code == remoting.RequestEarliestStoreTime:
 				reply.ExtFields["timestamp"] = strconv.FormatInt(query.ReservedAtMS, 10)
 			}
-		}, rocketmq.UnknownRetention},
+		}, reservation.CauseRetentionPassed},
 		"a replica is listed as master": {func(request, reply *remoting.Command) {
 			if request.Code == remoting.RequestBrokerConfig {
 				reply.Body = bytes.Replace(reply.Body, []byte("brokerRole=ASYNC_MASTER"), []byte("brokerRole=SLAVE"), 1)
@@ -153,7 +153,7 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 			if tt.cause == rocketmq.UnknownDispatchBehind {
 				ask = gatherOnce
 			}
-			found := ask(t, e, 0, []rocketmq.Query{query})[query.MessageID]
+			found := ask(t, e, 0, []reservation.MessageQuery{query})[query.MessageID]
 			if found.State != reservation.MessageUnknown || found.Cause != tt.cause {
 				t.Errorf("%+v, want UNKNOWN %s", found, tt.cause)
 			}
@@ -169,7 +169,7 @@ func TestWhatMakesASweepBlindIsUnknown(t *testing.T) {
 				setJSON(reply, `"earliestMessageTimeStamp":`, `"1000"`)
 			}
 		}))
-		if found := gather(t, e, []rocketmq.Query{query})[query.MessageID]; found.State != reservation.MessagePending {
+		if found := gather(t, e, []reservation.MessageQuery{query})[query.MessageID]; found.State != reservation.MessagePending {
 			t.Errorf("%+v, want PENDING", found)
 		}
 	})
@@ -197,7 +197,7 @@ func TestACopyYoungerThanAllThatWasDeletedIsJudged(t *testing.T) {
 		}
 		b.commit(svc, ends)
 	}
-	deletedUpTo := func(ms int64, q rocketmq.Query) reservation.MessageEvidence {
+	deletedUpTo := func(ms int64, q reservation.MessageQuery) reservation.MessageEvidence {
 		e := b.newEvidence(tampered(t, stack, b.cfg, func(request, reply *remoting.Command) {
 			if request.Code == remoting.RequestTopicStats && request.ExtFields["topic"] == b.cfg.Topic {
 				setJSON(reply, `"minOffset":`, "1")
@@ -206,7 +206,7 @@ func TestACopyYoungerThanAllThatWasDeletedIsJudged(t *testing.T) {
 				setJSON(reply, `"earliestMessageTimeStamp":`, `"`+strconv.FormatInt(ms, 10)+`"`)
 			}
 		}))
-		return gather(t, e, []rocketmq.Query{q})[q.MessageID]
+		return gather(t, e, []reservation.MessageQuery{q})[q.MessageID]
 	}
 	halfAnHourAgo := nowMS() - (30 * time.Minute).Milliseconds()
 	if e := deletedUpTo(halfAnHourAgo, query); e.State != reservation.MessageConsumed || !e.OlderDeleted {

@@ -11,7 +11,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -40,7 +39,7 @@ func TestAnIncrementalSweepEqualsAFreshOne(t *testing.T) {
 			asked := unplaced(all[random.IntN(len(all)):])
 			random.Shuffle(len(asked), func(i, j int) { asked[i], asked[j] = asked[j], asked[i] })
 			asked = append(asked[:min(len(asked), 30)], unplaced(all[len(all)-1:])...) // each hit costs a request
-			asked = append(asked, rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()})
+			asked = append(asked, reservation.MessageQuery{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()})
 			want, got := gather(t, b.newEvidence(b.cfg), asked), gather(t, kept, asked)
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Fatalf("fresh and incremental differ:\n%s", diff)
@@ -56,7 +55,7 @@ func TestTwentyThousandMessages(t *testing.T) {
 	sent := b.send(20_000)
 	t.Logf("sent in %s", time.Since(began).Round(time.Millisecond))
 
-	ask := func(what string, queries []rocketmq.Query) {
+	ask := func(what string, queries []reservation.MessageQuery) {
 		t.Helper()
 		began := time.Now()
 		for id, e := range b.gather(queries) {

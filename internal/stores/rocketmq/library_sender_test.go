@@ -23,6 +23,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // wireBroker records the sends that reach it. The body "fail" gets an error that the library could retry, and "hang" no reply.
@@ -147,7 +148,7 @@ func TestLibraryRedialsAfterASendWithoutAReply(t *testing.T) {
 	}
 	ctx, giveUp := context.WithCancel(t.Context())
 	go func() { <-b.sends; giveUp() }()
-	if outcome, cause := classifyError(sendBody(ctx, s, "hang")); outcome != Unknown || cause != CauseSendTimeout {
+	if outcome, cause := classifyError(sendBody(ctx, s, "hang")); outcome != reservation.SendUnknown || cause != CauseSendTimeout {
 		t.Errorf("%s, %s", outcome, cause)
 	}
 	if b.delivered(t, s, "{}").conn == first.conn {
@@ -208,12 +209,12 @@ func TestLibraryProducersAreReplacedWithoutLossOrLeak(t *testing.T) {
 
 func TestLibraryNeverConnectsToAnotherProtocol(t *testing.T) {
 	t.Parallel()
-	for reply, want := range map[string]Outcome{
-		"HTTP/1.1 400 Bad Request\r\n\r\n": Unavailable,
-		"SSH-2.0-OpenSSH_9.2\r\n":          Unavailable,
-		"-ERR unknown command\r\n":         Unavailable,
-		"\x15\x03\x03\x00\x02\x02\x46":     Unknown, // a TLS alert is shorter than a frame header
-		"":                                 Unknown,
+	for reply, want := range map[string]reservation.SendOutcome{
+		"HTTP/1.1 400 Bad Request\r\n\r\n": reservation.SendUnavailable,
+		"SSH-2.0-OpenSSH_9.2\r\n":          reservation.SendUnavailable,
+		"-ERR unknown command\r\n":         reservation.SendUnavailable,
+		"\x15\x03\x03\x00\x02\x02\x46":     reservation.SendUnknown, // a TLS alert is shorter than a frame header
+		"":                                 reservation.SendUnknown,
 	} {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {

@@ -114,7 +114,7 @@ func (b *bench) wantUnavailable(body []byte, text string) {
 		if r.Err == nil || !strings.Contains(r.Err.Error(), "code 1: "+text) {
 			return fmt.Errorf("%+v, want %q", r, text)
 		}
-		if r.Outcome != rocketmq.Unavailable {
+		if r.Outcome != reservation.SendUnavailable {
 			b.t.Errorf("%+v, want unavailable", r)
 		}
 		return nil

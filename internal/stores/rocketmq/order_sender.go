@@ -94,7 +94,7 @@ func (s *OrderSender) build(route int, r reservation.Reservation) (Outgoing, err
 }
 
 func unbuildable(err error) reservation.SendResult {
-	return reservation.SendResult{Outcome: Refused, Cause: CauseMessageIllegal, Err: err}
+	return reservation.SendResult{Outcome: reservation.SendRefused, Cause: CauseMessageIllegal, Err: err}
 }
 
 func (r SendResult) ofReservation() reservation.SendResult {
@@ -127,7 +127,7 @@ func formOf(c config.RocketMQ) string {
 }
 
 // senderOf tells who sent one copy of the query's message.
-func senderOf(r remoting.Record, q Query) reservation.Senders {
+func senderOf(r remoting.Record, q reservation.MessageQuery) reservation.Senders {
 	form := r.Properties[FormProperty]
 	// Releases up to 0.2.0 set no mark, and always sent the contract's message.
 	if form == "" && q.Sends > 1 {
@@ -145,7 +145,7 @@ func senderOf(r remoting.Record, q Query) reservation.Senders {
 	}
 }
 
-func keyOf(q Query) string { return cmp.Or(q.Key, q.MessageID) }
+func keyOf(q reservation.MessageQuery) string { return cmp.Or(q.Key, q.MessageID) }
 
 // carries reports whether the record has the key. RocketMQ splits a key at its spaces, which a user's id may have.
 func carries(r remoting.Record, key string) bool {

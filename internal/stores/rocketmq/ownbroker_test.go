@@ -47,7 +47,7 @@ func (b *bench) configure(broker *devstack.Service, settings ...string) {
 func testWrongKeys(b *bench) {
 	for _, account := range []devstack.Account{{}, {AccessKey: b.cfg.AccessKey, SecretKey: "mistyped"}} {
 		r := b.newSender(b.signedBy(account)).Send(b.t.Context(), outgoing(b.ids(1)))[0]
-		if r.Outcome != rocketmq.Unavailable || r.Cause != rocketmq.CauseNoPermission {
+		if r.Outcome != reservation.SendUnavailable || r.Cause != rocketmq.CauseNoPermission {
 			b.t.Errorf("as %q: %+v, want unavailable", account.AccessKey, r)
 		}
 		b.evidence = b.newEvidence(b.signedBy(account))
@@ -131,7 +131,7 @@ func testTransientStore(b *bench) {
 	b.configure(broker, "commitCommitLogThoroughInterval=3600000")
 	b.sendBack(failed, 1)
 	b.passAll()
-	if e := gatherOnce(b.t, b.evidence, 0, []rocketmq.Query{failed})[failed.MessageID]; e.Cause != rocketmq.UnknownDispatchBehind {
+	if e := gatherOnce(b.t, b.evidence, 0, []reservation.MessageQuery{failed})[failed.MessageID]; e.Cause != rocketmq.UnknownDispatchBehind {
 		b.t.Errorf("while its copy is invisible: %+v, want UNKNOWN %s", e, rocketmq.UnknownDispatchBehind)
 	}
 	b.configure(broker, "commitCommitLogThoroughInterval=200")
@@ -142,7 +142,7 @@ func testTransientStore(b *bench) {
 // So that pass sees it waiting, however slow the machine is.
 func testDelayLevel19(b *bench) {
 	handled := b.send(1)[0]
-	var failed rocketmq.Query
+	var failed reservation.MessageQuery
 	var found reservation.MessageEvidence
 	stacktest.Eventually(b.t, func() error {
 		failed = b.send(1)[0]
@@ -153,7 +153,7 @@ func testDelayLevel19(b *bench) {
 				b.sendBack(failed, 19)
 			}
 		}))
-		if found = gatherOnce(b.t, racing, 0, []rocketmq.Query{failed})[failed.MessageID]; found.Cause == rocketmq.UnknownDispatchBehind {
+		if found = gatherOnce(b.t, racing, 0, []reservation.MessageQuery{failed})[failed.MessageID]; found.Cause == rocketmq.UnknownDispatchBehind {
 			return errors.New(found.Detail)
 		}
 		return nil

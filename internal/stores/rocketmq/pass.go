@@ -89,7 +89,7 @@ type pass struct {
 	e        *Evidence
 	began    time.Time
 	nowMS    int64
-	queries  []Query
+	queries  []reservation.MessageQuery
 	delayed  bool // it reads the delayed messages
 	messages []messageState
 

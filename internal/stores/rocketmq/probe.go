@@ -208,9 +208,11 @@ type probeRule struct {
 	restsOnNow bool
 }
 
-func lastAttemptMS(q Query) int64 { return max(q.Of.LastAttemptMS(), q.ReservedAtMS) }
+func lastAttemptMS(q reservation.MessageQuery) int64 {
+	return max(q.Of.LastAttemptMS(), q.ReservedAtMS)
+}
 
-func (r *probeRule) apply(q Query, m *probedMessage) reservation.MessageEvidence {
+func (r *probeRule) apply(q reservation.MessageQuery, m *probedMessage) reservation.MessageEvidence {
 	if retrying, is := r.retrying(m); is {
 		return retrying
 	}
@@ -234,7 +236,7 @@ func (r *probeRule) apply(q Query, m *probedMessage) reservation.MessageEvidence
 
 // passedSince returns since when the group has been past the probe, and past all that the topic held after the
 // reservation expired and its message was last sent; 0 if it is not.
-func (r *probeRule) passedSince(q Query, probe *storedCopy) int64 {
+func (r *probeRule) passedSince(q reservation.MessageQuery, probe *storedCopy) int64 {
 	noted := r.progress.firstSince(max(lastAttemptMS(q), q.Of.ExpiresAtMS))
 	offsets := map[string]int64{}
 	maps.Copy(offsets, noted.Ends)
@@ -250,7 +252,7 @@ func (r *probeRule) passedSince(q Query, probe *storedCopy) int64 {
 }
 
 // afterProbe is steps 3, 5 and 6, for a probe that the group has passed.
-func (r *probeRule) afterProbe(q Query, m *probedMessage, sinceMS int64) reservation.MessageEvidence {
+func (r *probeRule) afterProbe(q reservation.MessageQuery, m *probedMessage, sinceMS int64) reservation.MessageEvidence {
 	r.restsOnNow = r.restsOnNow || sinceMS == r.nowMS
 	e := reservation.MessageEvidence{Detail: "probe: " + m.probe.String(), Senders: reservation.SentByDaemon}
 	if untilMS := sinceMS + r.cfg.ProbeWait.Milliseconds(); r.nowMS < untilMS {
@@ -309,7 +311,7 @@ func (r *probeRule) orDead(m *probedMessage, e reservation.MessageEvidence) rese
 const mostDoublings = 6
 
 // unprobed is UNKNOWN, and allows a send with growing pauses. Sending is always safe, and may save a lost message.
-func (c setup) unprobed(q Query, nowMS int64, why problem, probing reservation.Probing) reservation.MessageEvidence {
+func (c setup) unprobed(q reservation.MessageQuery, nowMS int64, why problem, probing reservation.Probing) reservation.MessageEvidence {
 	e, dueMS := why.evidence(), q.Of.ExpiresAtMS
 	if resends := q.Of.ResendCount; resends > 0 {
 		dueMS = lastAttemptMS(q) + c.ProbeWait.Milliseconds()<<min(resends-1, mostDoublings)

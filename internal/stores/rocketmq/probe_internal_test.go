@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // The words are those of 5.5 brokers and proxies.
@@ -23,11 +24,11 @@ func TestRefusalsThatAreNoFaultOfTheMessage(t *testing.T) {
 		{Code: 1, Remark: "connect to 127.0.0.1:10911 failed"}:                                                   CauseDialFailed,
 		{Code: 13, Remark: "TopicMessageType validate failed, the expected type is DELAY, but actual type is X"}: CauseTopicType,
 	} {
-		if outcome, cause := classifyError(&refusal); outcome != Unavailable || cause != want {
+		if outcome, cause := classifyError(&refusal); outcome != reservation.SendUnavailable || cause != want {
 			t.Errorf("%s: %s %s, want unavailable %s", refusal.Remark, outcome, cause, want)
 		}
 	}
-	if outcome, _ := classifyError(&remoting.CodeError{Code: 1, Remark: "wait response on the channel <127.0.0.1:10911> timeout, 3000(ms)"}); outcome != Unknown {
+	if outcome, _ := classifyError(&remoting.CodeError{Code: 1, Remark: "wait response on the channel <127.0.0.1:10911> timeout, 3000(ms)"}); outcome != reservation.SendUnknown {
 		t.Errorf("a proxy that got no answer: %s", outcome)
 	}
 }

@@ -99,7 +99,7 @@ func TestBehindAProxyTheOtherReadsWork(t *testing.T) {
 	// The sanity checks ask for the messages of orders.
 	ordered, elsewhere := p.q, p.neverSent()
 	ordered.Of.Status, elsewhere.Of.Status = reservation.StatusOrderCreated, reservation.StatusOrderCreated
-	found := p.gather([]rocketmq.Query{ordered, elsewhere})
+	found := p.gather([]reservation.MessageQuery{ordered, elsewhere})
 	if found[ordered.MessageID].Senders != reservation.SentByGateway || found[elsewhere.MessageID].State != reservation.MessageAbsent {
 		t.Errorf("%+v", found)
 	}

@@ -42,7 +42,7 @@ func (b *bench) likeAProxy(refuse func(request *remoting.Command) *remoting.Comm
 type probing struct {
 	*bench
 	through config.RocketMQ
-	q       rocketmq.Query
+	q       reservation.MessageQuery
 	ahead   time.Duration
 }
 
@@ -62,13 +62,13 @@ func (p *probing) probe() {
 	sent := decided(p.t, p.sender, []rocketmq.Outgoing{{MessageID: p.q.MessageID, Body: []byte("{}"), Properties: map[string]string{rocketmq.FormProperty: p.q.Form}}})[0]
 	p.q.Position, p.q.Of.LastSentAtMS = sent.Position, nowMS()+p.ahead.Milliseconds()
 	p.q.Of.ResendCount++
-	p.awaitQueued([]rocketmq.Query{p.q})
+	p.awaitQueued([]reservation.MessageQuery{p.q})
 }
 
 // is asks with new connections and no memory, as `run --once` and `status` do.
 func (p *probing) is(state reservation.MessageState, cause string, next reservation.Probing) {
 	p.t.Helper()
-	e := gatherOnce(p.t, p.newEvidence(p.through), p.ahead, []rocketmq.Query{p.q})[p.q.MessageID]
+	e := gatherOnce(p.t, p.newEvidence(p.through), p.ahead, []reservation.MessageQuery{p.q})[p.q.MessageID]
 	if e.State != state || e.Cause != cause || e.Probing != next {
 		p.t.Fatalf("%+v, want %s %q with probing %d", e, state, cause, next)
 	}

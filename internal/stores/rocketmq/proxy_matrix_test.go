@@ -104,7 +104,7 @@ func TestMatrixProxy(t *testing.T) {
 func (b *bench) wantNoPermission(words string) {
 	b.t.Helper()
 	r := b.sender.Send(b.t.Context(), outgoing(b.ids(1)))[0]
-	if r.Outcome != rocketmq.Unavailable || r.Cause != rocketmq.CauseNoPermission || !strings.Contains(r.Err.Error(), words) {
+	if r.Outcome != reservation.SendUnavailable || r.Cause != rocketmq.CauseNoPermission || !strings.Contains(r.Err.Error(), words) {
 		b.t.Errorf("%+v, want no_permission with %q", r, words)
 	}
 }
@@ -143,7 +143,7 @@ func TestMatrixMasterSwitchInControllerMode(t *testing.T) {
 	})
 	b.want(reservation.MessageAbsent, "", b.neverSent())
 	stacktest.Eventually(t, func() error {
-		if r := b.sender.Send(t.Context(), outgoing(b.ids(1)))[0]; r.Outcome != rocketmq.Stored {
+		if r := b.sender.Send(t.Context(), outgoing(b.ids(1)))[0]; r.Outcome != reservation.SendStored {
 			return fmt.Errorf("%+v", r)
 		}
 		return nil

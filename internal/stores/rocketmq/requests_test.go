@@ -8,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Requests that consumers and operators make. Tests send them directly, to control the timing.
@@ -58,7 +59,7 @@ func (b *bench) updateTopic(broker *devstack.Service, topic string, readQueues, 
 const toDeadLetters = -1
 
 // sendBack does what a consumer does with a message that failed.
-func (b *bench) sendBack(q rocketmq.Query, delayLevel int) {
+func (b *bench) sendBack(q reservation.MessageQuery, delayLevel int) {
 	b.t.Helper()
 	logOffset, _ := b.place(q).LogOffset() // parsing has checked it
 	b.ask(b.brokerOf(q), requestSendBack, map[string]string{
@@ -67,7 +68,7 @@ func (b *bench) sendBack(q rocketmq.Query, delayLevel int) {
 	}, "")
 }
 
-func (b *bench) place(q rocketmq.Query) rocketmq.Position {
+func (b *bench) place(q reservation.MessageQuery) rocketmq.Position {
 	b.t.Helper()
 	position, err := rocketmq.ParsePosition(q.Position)
 	if err != nil {
@@ -76,14 +77,14 @@ func (b *bench) place(q rocketmq.Query) rocketmq.Position {
 	return position
 }
 
-func (b *bench) brokerOf(q rocketmq.Query) *devstack.Service {
+func (b *bench) brokerOf(q reservation.MessageQuery) *devstack.Service {
 	return b.stack.Service(b.place(q).Broker)
 }
 
 // sendTo sends until a message lands in that queue.
-func (b *bench) sendTo(broker *devstack.Service, queue int32) rocketmq.Query {
+func (b *bench) sendTo(broker *devstack.Service, queue int32) reservation.MessageQuery {
 	b.t.Helper()
-	var landed rocketmq.Query
+	var landed reservation.MessageQuery
 	stacktest.Eventually(b.t, func() error {
 		for _, landed = range b.send(8) {
 			if at := b.place(landed); at.Broker == broker.Name() && at.Queue == queue {
@@ -95,6 +96,6 @@ func (b *bench) sendTo(broker *devstack.Service, queue int32) rocketmq.Query {
 	return landed
 }
 
-func (b *bench) neverSent() rocketmq.Query {
-	return rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()}
+func (b *bench) neverSent() reservation.MessageQuery {
+	return reservation.MessageQuery{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()}
 }

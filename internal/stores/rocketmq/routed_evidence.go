@@ -57,7 +57,7 @@ func NewRoutedEvidence(c config.RocketMQ, registry Registry, logger *slog.Logger
 }
 
 // Gather is [Evidence.Gather]. It reads the routes side by side.
-func (e *RoutedEvidence) Gather(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
+func (e *RoutedEvidence) Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	return e.gather(ctx, nowMS, queries, true)
 }
 
@@ -66,13 +66,13 @@ func (e *RoutedEvidence) Gather(ctx context.Context, nowMS int64, queries []Quer
 type WithoutDelayed struct{ Evidence *RoutedEvidence }
 
 // Gather is [RoutedEvidence.Gather]. While any delayed message waits, what is not found pending or retrying is UNKNOWN.
-func (w WithoutDelayed) Gather(ctx context.Context, nowMS int64, queries []Query) map[string]reservation.MessageEvidence {
+func (w WithoutDelayed) Gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery) map[string]reservation.MessageEvidence {
 	return w.Evidence.gather(ctx, nowMS, queries, false)
 }
 
-func (e *RoutedEvidence) gather(ctx context.Context, nowMS int64, queries []Query, delayed bool) map[string]reservation.MessageEvidence {
+func (e *RoutedEvidence) gather(ctx context.Context, nowMS int64, queries []reservation.MessageQuery, delayed bool) map[string]reservation.MessageEvidence {
 	answer := make(map[string]reservation.MessageEvidence, len(queries))
-	asked := map[*Evidence][]Query{}
+	asked := map[*Evidence][]reservation.MessageQuery{}
 	for _, q := range queries {
 		var err error
 		if q.Key, err = e.key.Render(q.Of); err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // batchPause is how long a server that failed on a batch gets only single sends.
@@ -46,7 +47,7 @@ func (s *Sender) tryBatch(ctx context.Context, batch []gatewaySend, requests []r
 	outcome := classifyBatch(to.name, err)
 	s.brokers.batchDone(to, outcome)
 
-	if outcome.Outcome != Stored && outcome.Outcome != Unknown {
+	if outcome.Outcome != reservation.SendStored && outcome.Outcome != reservation.SendUnknown {
 		return nil
 	}
 
@@ -67,7 +68,7 @@ func (s *Sender) tryBatch(ctx context.Context, batch []gatewaySend, requests []r
 func classifyBatch(broker string, err error) SendResult {
 	result := classify("a batch", broker, nil, err)
 	if isRefusal(err) && strings.Contains(err.Error(), "size exceeded") {
-		result.Outcome = Refused
+		result.Outcome = reservation.SendRefused
 		result.Cause = CauseMessageIllegal
 	}
 

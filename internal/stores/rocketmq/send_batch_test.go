@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // batchBroker stores every single message, and answers batches with err after a second.
@@ -31,22 +32,22 @@ func TestABatchIsSentAgainOnlyIfItWasCertainlyNotStored(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		err     error
-		want    Outcome
+		want    reservation.SendOutcome
 		singles int64
 		late    bool // its answer comes after StartBy
 		pauses  bool
 	}{
-		"stored":          {want: Stored},
-		"timeout":         {err: context.DeadlineExceeded, want: Unknown},
-		"not replicated":  {err: refusal(remoting.FlushReplicaTimeout, ""), want: Unknown},
-		"connection lost": {err: io.EOF, want: Unknown, pauses: true},
-		"unknown error":   {err: refusal(remoting.SystemError, "NullPointerException"), want: Unknown, pauses: true},
-		"flow control":    {err: refusal(remoting.SystemBusy, ""), want: Stored, singles: 3},
-		"proxy":           {err: refusal(15, "Request doesn't have field bname"), want: Stored, singles: 3, pauses: true},
-		"FIFO":            {err: refusal(remoting.MessageIllegal, "TopicMessageType validate failed, the expected type is FIFO"), want: Stored, singles: 3, pauses: true},
-		"too large":       {err: refusal(remoting.SystemError, "java.lang.RuntimeException: message body size exceeded"), want: Stored, singles: 3, pauses: true},
-		"queue gone":      {err: refusal(remoting.InvalidParameter, "request queueId[3] is illegal"), want: Stored, singles: 3, pauses: true},
-		"refused late":    {err: refusal(remoting.NotSupported, ""), want: Unavailable, late: true, pauses: true},
+		"stored":          {want: reservation.SendStored},
+		"timeout":         {err: context.DeadlineExceeded, want: reservation.SendUnknown},
+		"not replicated":  {err: refusal(remoting.FlushReplicaTimeout, ""), want: reservation.SendUnknown},
+		"connection lost": {err: io.EOF, want: reservation.SendUnknown, pauses: true},
+		"unknown error":   {err: refusal(remoting.SystemError, "NullPointerException"), want: reservation.SendUnknown, pauses: true},
+		"flow control":    {err: refusal(remoting.SystemBusy, ""), want: reservation.SendStored, singles: 3},
+		"proxy":           {err: refusal(15, "Request doesn't have field bname"), want: reservation.SendStored, singles: 3, pauses: true},
+		"FIFO":            {err: refusal(remoting.MessageIllegal, "TopicMessageType validate failed, the expected type is FIFO"), want: reservation.SendStored, singles: 3, pauses: true},
+		"too large":       {err: refusal(remoting.SystemError, "java.lang.RuntimeException: message body size exceeded"), want: reservation.SendStored, singles: 3, pauses: true},
+		"queue gone":      {err: refusal(remoting.InvalidParameter, "request queueId[3] is illegal"), want: reservation.SendStored, singles: 3, pauses: true},
+		"refused late":    {err: refusal(remoting.NotSupported, ""), want: reservation.SendUnavailable, late: true, pauses: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			broker := &batchBroker{err: test.err}
@@ -58,7 +59,7 @@ func TestABatchIsSentAgainOnlyIfItWasCertainlyNotStored(t *testing.T) {
 			s := playedSender(t, config.RocketMQ{}, nil)
 			s.brokers.all[0].peer = broker
 
-			sendThree := func(within time.Duration, want Outcome) (singles, batched int64) {
+			sendThree := func(within time.Duration, want reservation.SendOutcome) (singles, batched int64) {
 				var reports atomic.Int64
 
 				send := gatewaySend{Outgoing{StartBy: time.Now().Add(within)}, func(r GatewayResult) {
@@ -75,7 +76,7 @@ func TestABatchIsSentAgainOnlyIfItWasCertainlyNotStored(t *testing.T) {
 				return broker.singles.Swap(0), broker.batched.Swap(0)
 			}
 
-			if _, batched := sendThree(time.Minute, Stored); batched != 0 {
+			if _, batched := sendThree(time.Minute, reservation.SendStored); batched != 0 {
 				t.Errorf("%s: a new broker got a batch", name)
 			}
 
@@ -92,9 +93,9 @@ func TestABatchIsSentAgainOnlyIfItWasCertainlyNotStored(t *testing.T) {
 
 			for _, paused := range []bool{test.pauses, false} {
 				time.Sleep(40 * time.Second)
-				sendThree(time.Minute, Stored)
+				sendThree(time.Minute, reservation.SendStored)
 
-				if _, batched := sendThree(time.Minute, Stored); (batched == 0) != paused {
+				if _, batched := sendThree(time.Minute, reservation.SendStored); (batched == 0) != paused {
 					t.Errorf("%s: %d messages were batched later, want a pause: %t", name, batched, paused)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -297,7 +298,7 @@ func (s *sendBrokers) done(b *sendBroker, result SendResult) {
 		b.proven, b.failures, b.restUntil = true, 0, time.Time{}
 	}
 
-	b.storedLast = result.Outcome == Stored
+	b.storedLast = result.Outcome == reservation.SendStored
 	s.endSend(b)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAGatewaysSendWaitsOutFlowControlIfThereIsTime(t *testing.T) {
@@ -22,14 +23,14 @@ func TestAGatewaysSendWaitsOutFlowControlIfThereIsTime(t *testing.T) {
 		for _, step := range []struct {
 			about        string
 			left, waited time.Duration
-			want         Outcome
+			want         reservation.SendOutcome
 		}{
-			{"it is too late", 0, 0, Unavailable},
-			{"the broker is busy", time.Minute, 0, Unavailable},
-			{"its rest is too long", shortestRest / 2, 0, Unavailable},
-			{"its rest ends in time", time.Minute, shortestRest, Stored},
-			{"the broker is silent", time.Minute, 0, Unknown},
-			{"nothing waits for a broker that is down", time.Minute, 0, Unavailable},
+			{"it is too late", 0, 0, reservation.SendUnavailable},
+			{"the broker is busy", time.Minute, 0, reservation.SendUnavailable},
+			{"its rest is too long", shortestRest / 2, 0, reservation.SendUnavailable},
+			{"its rest ends in time", time.Minute, shortestRest, reservation.SendStored},
+			{"the broker is silent", time.Minute, 0, reservation.SendUnknown},
+			{"nothing waits for a broker that is down", time.Minute, 0, reservation.SendUnavailable},
 		} {
 			began := time.Now()
 			if r := s.sendInTime(t.Context(), Outgoing{StartBy: began.Add(step.left)}); r.Outcome != step.want || time.Since(began) != step.waited {
@@ -51,7 +52,7 @@ func TestAGatewaysSendDoesNotWaitForAHangingNameServer(t *testing.T) {
 	defer s.Close(t.Context())
 	s.brokers.nextRead = time.Now().Add(-time.Second)
 	for range 2 {
-		if r := s.sendInTime(t.Context(), Outgoing{StartBy: time.Now().Add(time.Minute)}); r.Outcome != Stored {
+		if r := s.sendInTime(t.Context(), Outgoing{StartBy: time.Now().Add(time.Minute)}); r.Outcome != reservation.SendStored {
 			t.Errorf("%+v", r)
 		}
 	}

@@ -12,18 +12,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Outcome is what is known after a send.
-type Outcome = reservation.SendOutcome
-
-// The outcomes of a send.
-const (
-	Stored      = reservation.SendStored      // acknowledged with full durability
-	Refused     = reservation.SendRefused     // the message itself is invalid: sending it again cannot help
-	Unavailable = reservation.SendUnavailable // not stored, and nothing is wrong with the message: defer
-	Withheld    = reservation.SendWithheld    // not permitted when its turn came, so not handed over
-	Unknown     = reservation.SendUnknown     // it may be stored, now or at any later time
-)
-
 // Causes of outcomes other than Stored, stable names.
 const (
 	CauseMessageIllegal   = "message_illegal"   // too large, or properties that the broker does not accept
@@ -49,7 +37,7 @@ const (
 // SendResult is the outcome of one message.
 type SendResult struct {
 	MessageID string
-	Outcome   Outcome
+	Outcome   reservation.SendOutcome
 	// Position is the reservation's mq_position. It is set only with Stored.
 	Position string
 	Cause    string // stable name; empty with Stored
@@ -62,7 +50,7 @@ func classify(messageID, broker string, reply map[string]string, err error) Send
 		outcome, cause := classifyError(err)
 		return SendResult{MessageID: messageID, Outcome: outcome, Cause: cause, Err: fmt.Errorf("send %s: %w", messageID, err)}
 	}
-	r := SendResult{MessageID: messageID, Outcome: Stored}
+	r := SendResult{MessageID: messageID, Outcome: reservation.SendStored}
 	// A reply whose position does not make sense is still an acknowledgement.
 	position := strings.Join([]string{broker, reply["queueId"], reply["queueOffset"], reply["msgId"]}, ",")
 	if _, err := ParsePosition(position); err == nil {
@@ -72,19 +60,19 @@ func classify(messageID, broker string, reply map[string]string, err error) Send
 }
 
 // classifyError calls each error Unknown that does not prove that nothing was stored.
-func classifyError(err error) (Outcome, string) {
+func classifyError(err error) (reservation.SendOutcome, string) {
 	if refused, ok := errors.AsType[*remoting.CodeError](err); ok {
 		return classifyCode(refused.Code, refused.Remark)
 	}
 	switch {
 	case errors.Is(err, remoting.ErrProperty):
-		return Refused, CauseMessageIllegal
+		return reservation.SendRefused, CauseMessageIllegal
 	case isDialError(err), errors.Is(err, remoting.ErrLocalProxy):
-		return Unavailable, CauseDialFailed
+		return reservation.SendUnavailable, CauseDialFailed
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return Unknown, CauseSendTimeout
+		return reservation.SendUnknown, CauseSendTimeout
 	default:
-		return Unknown, CauseConnectionLost
+		return reservation.SendUnknown, CauseConnectionLost
 	}
 }
 
@@ -100,17 +88,17 @@ func isRefusal(err error) bool {
 
 // classifySystemError recognises a broker's own trouble behind the generic error code. Such a send must not use up
 // a resend.
-func classifySystemError(text string) (Outcome, string) {
+func classifySystemError(text string) (reservation.SendOutcome, string) {
 	switch {
 	case proxyLostBroker(remoting.SystemError, text) && !strings.Contains(text, "timeout"):
-		return Unavailable, CauseDialFailed
+		return reservation.SendUnavailable, CauseDialFailed
 	case strings.Contains(text, "[PC_SYNCHRONIZED]broker busy"),
 		strings.Contains(text, "broker unable to service"),
 		strings.Contains(text, "in-sync replicas not enough"),
 		strings.Contains(text, "create mapped file failed"):
-		return Unavailable, CauseBrokerBusy
+		return reservation.SendUnavailable, CauseBrokerBusy
 	default:
-		return Unknown, CauseBrokerError
+		return reservation.SendUnknown, CauseBrokerError
 	}
 }
 
@@ -124,31 +112,31 @@ func proxyLostBroker(code int, text string) bool {
 // illegalQueue comes with InvalidParameter from 5.3.2 on, and with SystemError before.
 var illegalQueue = regexp.MustCompile(`request queueId\[\d+\] is illegal`)
 
-func classifyCode(code int, text string) (Outcome, string) {
+func classifyCode(code int, text string) (reservation.SendOutcome, string) {
 	switch { // nothing is wrong with the message, whatever the code says
 	case remoting.Denies(code, text):
-		return Unavailable, CauseNoPermission
+		return reservation.SendUnavailable, CauseNoPermission
 	case illegalQueue.MatchString(text):
-		return Unavailable, CauseQueueGone
+		return reservation.SendUnavailable, CauseQueueGone
 	case typeRefusal.MatchString(text):
-		return Unavailable, CauseTopicType
+		return reservation.SendUnavailable, CauseTopicType
 	}
 	switch code {
 	case remoting.SystemError:
 		return classifySystemError(text)
 	case remoting.FlushDiskTimeout, remoting.ReplicaNotAvailable, remoting.FlushReplicaTimeout:
-		return Unknown, CauseStoredWeakly
+		return reservation.SendUnknown, CauseStoredWeakly
 	case remoting.MessageIllegal:
-		return Refused, CauseMessageIllegal
+		return reservation.SendRefused, CauseMessageIllegal
 	case remoting.InvalidParameter:
-		return Refused, CauseInvalidParameter
+		return reservation.SendRefused, CauseInvalidParameter
 	case remoting.SystemBusy, remoting.ServiceNotAvailable, remoting.FlowControl:
-		return Unavailable, CauseBrokerBusy
+		return reservation.SendUnavailable, CauseBrokerBusy
 	case remoting.NotSupported, remoting.VersionNotSupported, remoting.GroupNotExist:
-		return Unavailable, CauseBrokerError
+		return reservation.SendUnavailable, CauseBrokerError
 	case remoting.TopicNotExist:
-		return Unavailable, CauseTopicMissing
+		return reservation.SendUnavailable, CauseTopicMissing
 	default:
-		return Unknown, CauseBrokerError
+		return reservation.SendUnknown, CauseBrokerError
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 var errSenderClosed = errors.New("the sender is closed")
@@ -27,7 +28,7 @@ var errSenderClosed = errors.New("the sender is closed")
 //
 // It is safe for concurrent use, and RocketMQ need not be up when it is made.
 type Sender struct {
-	// Permit, if set, is asked right before each send. After an error, the rest of the batch is [Withheld]. Set it
+	// Permit, if set, is asked right before each send. After an error, the rest of the batch is [reservation.SendWithheld]. Set it
 	// before the first Send.
 	Permit func(ctx context.Context) error
 
@@ -122,11 +123,11 @@ func routeCause(err error) string {
 }
 
 func notSent(messageID, cause string, err error) SendResult {
-	return SendResult{MessageID: messageID, Outcome: Unavailable, Cause: cause, Err: fmt.Errorf("send %s: %w", messageID, err)}
+	return SendResult{MessageID: messageID, Outcome: reservation.SendUnavailable, Cause: cause, Err: fmt.Errorf("send %s: %w", messageID, err)}
 }
 
 func withheld(messageID string, refusal error) SendResult {
-	return SendResult{MessageID: messageID, Outcome: Withheld, Cause: CauseNotPermitted, Err: fmt.Errorf("send %s: %w", messageID, refusal)}
+	return SendResult{MessageID: messageID, Outcome: reservation.SendWithheld, Cause: CauseNotPermitted, Err: fmt.Errorf("send %s: %w", messageID, refusal)}
 }
 
 func (s *Sender) permitted(ctx context.Context) error {

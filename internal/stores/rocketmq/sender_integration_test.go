@@ -31,10 +31,10 @@ func TestSentMessagesCarryKeysTagAndProperties(t *testing.T) {
 		MessageID: id, Body: []byte("{}"), Properties: map[string]string{rocketmq.TraceProperty: "abc", "KEYS": "other"},
 	}})
 	position, err := rocketmq.ParsePosition(results[0].Position)
-	if results[0].Outcome != rocketmq.Stored || err != nil {
+	if results[0].Outcome != reservation.SendStored || err != nil {
 		t.Fatalf("%+v, %v", results[0], err)
 	}
-	b.awaitQueued([]rocketmq.Query{{Position: results[0].Position}})
+	b.awaitQueued([]reservation.MessageQuery{{Position: results[0].Position}})
 	pulled, err := newPeer(t, stack.Service(position.Broker)).Pull(t.Context(), topic, position.Queue, position.Offset, 1)
 	if at, _ := position.LogOffset(); err != nil || len(pulled.Records) != 1 || pulled.Records[0].LogOffset != at {
 		t.Fatalf("%+v, %v, want the record at %s", pulled, err, position)
@@ -60,10 +60,10 @@ func TestARealBrokerRefusesWhatIsTooLarge(t *testing.T) {
 	messages := outgoing(ids)
 	messages[1].Body = body
 	results := decided(t, b.sender, messages)
-	if r := results[1]; r.Outcome != rocketmq.Refused || r.Cause != rocketmq.CauseMessageIllegal {
+	if r := results[1]; r.Outcome != reservation.SendRefused || r.Cause != rocketmq.CauseMessageIllegal {
 		t.Errorf("%+v, want refused", r)
 	}
-	if results[0].Outcome != rocketmq.Stored || results[2].Outcome != rocketmq.Stored {
+	if results[0].Outcome != reservation.SendStored || results[2].Outcome != reservation.SendStored {
 		t.Errorf("the others: %+v", results)
 	}
 }
@@ -89,7 +89,7 @@ func TestUnavailableIsNotUnknown(t *testing.T) {
 			s := b.newSender(b.cfg)
 			causes := map[string]int{}
 			for _, r := range s.Send(t.Context(), outgoing([]string{"a", "b", "c"})) {
-				if r.Outcome != rocketmq.Unavailable || r.Err == nil {
+				if r.Outcome != reservation.SendUnavailable || r.Err == nil {
 					t.Errorf("%+v, want unavailable", r)
 				}
 				causes[r.Cause]++
@@ -105,7 +105,7 @@ func TestUnavailableIsNotUnknown(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		for _, r := range b.sender.Send(ctx, outgoing([]string{"a", "b"})) {
-			if r.Outcome != rocketmq.Unavailable {
+			if r.Outcome != reservation.SendUnavailable {
 				t.Errorf("%+v", r)
 			}
 		}
@@ -124,11 +124,11 @@ func TestASenderOutlivesANameServerThatComesLater(t *testing.T) {
 	proxy.Set(faultproxy.Faults{Refuse: true})
 	b := bench{t: t, cfg: config.RocketMQ{NameServers: []string{proxy.Addr()}, Topic: topic, ConsumerGroup: group}}
 	s := b.newSender(b.cfg)
-	if r := s.Send(t.Context(), outgoing([]string{"m"}))[0]; r.Outcome != rocketmq.Unavailable {
+	if r := s.Send(t.Context(), outgoing([]string{"m"}))[0]; r.Outcome != reservation.SendUnavailable {
 		t.Errorf("while it is down: %+v", r)
 	}
 	proxy.Set(faultproxy.Faults{})
-	if r := decided(t, s, outgoing([]string{"m"}))[0]; r.Outcome != rocketmq.Stored {
+	if r := decided(t, s, outgoing([]string{"m"}))[0]; r.Outcome != reservation.SendStored {
 		t.Errorf("once it is up: %+v", r)
 	}
 }
@@ -149,7 +149,7 @@ func TestATimedOutSendIsUnknownAndCanBeStoredLater(t *testing.T) {
 		return nil
 	}))
 	query := b.neverSent()
-	if r := sendUntilTaken(ctx, t, s, query); r.Outcome != rocketmq.Unknown || r.Cause != rocketmq.CauseSendTimeout || r.Position != "" {
+	if r := sendUntilTaken(ctx, t, s, query); r.Outcome != reservation.SendUnknown || r.Cause != rocketmq.CauseSendTimeout || r.Position != "" {
 		t.Fatalf("%+v, want unknown", r)
 	}
 	b.want(reservation.MessageAbsent, "", query)
@@ -170,17 +170,17 @@ func TestALostReplyIsUnknownAndStored(t *testing.T) {
 		return nil
 	}))
 	query := b.neverSent()
-	if r := sendUntilTaken(ctx, t, s, query); r.Outcome != rocketmq.Unknown {
+	if r := sendUntilTaken(ctx, t, s, query); r.Outcome != reservation.SendUnknown {
 		t.Fatalf("%+v, want unknown", r)
 	}
 	b.want(reservation.MessagePending, "", query)
 }
 
 // sendUntilTaken sends again while the name server does not know the topic yet.
-func sendUntilTaken(ctx context.Context, t *testing.T, s *rocketmq.Sender, query rocketmq.Query) (r rocketmq.SendResult) {
+func sendUntilTaken(ctx context.Context, t *testing.T, s *rocketmq.Sender, query reservation.MessageQuery) (r rocketmq.SendResult) {
 	t.Helper()
 	stacktest.Eventually(t, func() error {
-		if r = s.Send(ctx, outgoing([]string{query.MessageID}))[0]; r.Outcome == rocketmq.Unavailable && ctx.Err() == nil {
+		if r = s.Send(ctx, outgoing([]string{query.MessageID}))[0]; r.Outcome == reservation.SendUnavailable && ctx.Err() == nil {
 			return r.Err
 		}
 		return nil
@@ -216,11 +216,11 @@ func TestABrokerThatHangsDoesNotHoldUpTheOther(t *testing.T) {
 	}
 
 	hanging.Store(true)
-	outcomes := map[rocketmq.Outcome]int{}
+	outcomes := map[reservation.SendOutcome]int{}
 	for _, r := range b.sender.Send(ctx, outgoing(b.ids(messages))) {
 		outcomes[r.Outcome]++
 	}
-	if outcomes[rocketmq.Unknown] == 0 || outcomes[rocketmq.Stored] < messages-config.Default().RocketMQ.SendConcurrency {
+	if outcomes[reservation.SendUnknown] == 0 || outcomes[reservation.SendStored] < messages-config.Default().RocketMQ.SendConcurrency {
 		t.Errorf("with %s hanging: %v", hung.Name(), outcomes)
 	}
 	hanging.Store(false)
@@ -238,7 +238,7 @@ func TestCloseDuringSends(t *testing.T) {
 		}
 		return nil
 	}
-	if r := decided(t, s, outgoing(b.ids(1)))[0]; r.Outcome != rocketmq.Stored {
+	if r := decided(t, s, outgoing(b.ids(1)))[0]; r.Outcome != reservation.SendStored {
 		t.Fatalf("%+v", r)
 	}
 	batches := [][]string{b.ids(500), b.ids(500), b.ids(500), b.ids(500)}
@@ -246,7 +246,7 @@ func TestCloseDuringSends(t *testing.T) {
 	for _, ids := range batches {
 		sending.Go(func() {
 			for _, r := range s.Send(t.Context(), outgoing(ids)) {
-				if r.Outcome != rocketmq.Stored && (r.Outcome != rocketmq.Unavailable || r.Cause != rocketmq.CauseSenderClosed) {
+				if r.Outcome != reservation.SendStored && (r.Outcome != reservation.SendUnavailable || r.Cause != rocketmq.CauseSenderClosed) {
 					t.Errorf("%+v", r)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // playedBroker answers sends as a test says.
@@ -59,14 +60,14 @@ func TestWhatIsNotPermittedIsNotHandedOver(t *testing.T) {
 			return nil
 		}
 		results := s.Send(t.Context(), make([]Outgoing, 256))
-		count := map[Outcome]int64{}
+		count := map[reservation.SendOutcome]int64{}
 		for _, r := range results {
 			count[r.Outcome]++
-			if r.Outcome == Withheld && (!errors.Is(r.Err, handsOff) || r.Cause != CauseNotPermitted) {
+			if r.Outcome == reservation.SendWithheld && (!errors.Is(r.Err, handsOff) || r.Cause != CauseNotPermitted) {
 				t.Fatalf("%+v", r)
 			}
 		}
-		if n := calls.Load(); n == 0 || n > 12 || count[Stored] != n || count[Withheld] != 256-n || asked.Load() > 2*n+2 {
+		if n := calls.Load(); n == 0 || n > 12 || count[reservation.SendStored] != n || count[reservation.SendWithheld] != 256-n || asked.Load() > 2*n+2 {
 			t.Errorf("%d handed over, asked %d times: %v", n, asked.Load(), count)
 		}
 		if took := time.Since(began); took > 2*time.Second {
@@ -107,7 +108,7 @@ func TestARefusalTeachesTheNextTry(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := playedSender(t, config.RocketMQ{}, test.broker).sendOne(t.Context(), Outgoing{MessageID: "m"})
-			if want := map[bool]Outcome{true: Stored, false: Unavailable}[test.cause == ""]; r.Outcome != want || r.Cause != test.cause {
+			if want := map[bool]reservation.SendOutcome{true: reservation.SendStored, false: reservation.SendUnavailable}[test.cause == ""]; r.Outcome != want || r.Cause != test.cause {
 				t.Errorf("%+v, want %s %s", r, want, test.cause)
 			}
 		})
@@ -128,7 +129,7 @@ func TestThereIsNoSecondTryWithoutThePermit(t *testing.T) {
 
 		return nil
 	}
-	if r := s.sendOne(t.Context(), Outgoing{MessageID: "m"}); r.Outcome != Unavailable || calls != 1 {
+	if r := s.sendOne(t.Context(), Outgoing{MessageID: "m"}); r.Outcome != reservation.SendUnavailable || calls != 1 {
 		t.Errorf("%s after %d calls: %v", r.Outcome, calls, r.Err)
 	}
 }
@@ -153,12 +154,12 @@ func TestASendThatWaitedForABrokerAsksThePermitAgain(t *testing.T) {
 			return nil
 		}
 
-		count := map[Outcome]int{}
+		count := map[reservation.SendOutcome]int{}
 		for _, r := range s.Send(t.Context(), make([]Outgoing, 8)) {
 			count[r.Outcome]++
 		}
 
-		if calls.Load() != 1 || count[Withheld] != 7 {
+		if calls.Load() != 1 || count[reservation.SendWithheld] != 7 {
 			t.Errorf("%d handed over: %v", calls.Load(), count)
 		}
 	})
@@ -173,7 +174,7 @@ func TestASendEndsAtItsTimeout(t *testing.T) {
 		})
 		began := time.Now()
 		r := s.sendOne(t.Context(), Outgoing{MessageID: "m"})
-		if took := time.Since(began); r.Outcome != Unknown || r.Cause != CauseSendTimeout || took != s.cfg.SendTimeout {
+		if took := time.Since(began); r.Outcome != reservation.SendUnknown || r.Cause != CauseSendTimeout || took != s.cfg.SendTimeout {
 			t.Errorf("%+v after %s", r, took)
 		}
 	})
@@ -189,7 +190,7 @@ func TestOneBusyBrokerIsOneCause(t *testing.T) {
 			return refusal(remoting.SystemBusy, "busy")
 		})
 		for range 5 {
-			if r := s.sendOne(t.Context(), Outgoing{MessageID: "m"}); r.Outcome != Unavailable || r.Cause != CauseBrokerBusy {
+			if r := s.sendOne(t.Context(), Outgoing{MessageID: "m"}); r.Outcome != reservation.SendUnavailable || r.Cause != CauseBrokerBusy {
 				t.Errorf("%+v", r)
 			}
 		}

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/setup/doctor"
-	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Such a proxy answers with a route in which its gRPC port stands for the broker.
@@ -24,7 +24,7 @@ func TestAProxyInLocalModeIsNamed(t *testing.T) {
 	b := newBench(t, stackOf(t), "t", "g")
 	b.cfg.NameServers = []string{fakeRoute(t, 1, map[string]string{"b": grpc}).addr()}
 	r := b.newSender(b.cfg).Send(t.Context(), outgoing([]string{"m"}))[0]
-	if r.Outcome != rocketmq.Unavailable || !errors.Is(r.Err, remoting.ErrLocalProxy) {
+	if r.Outcome != reservation.SendUnavailable || !errors.Is(r.Err, remoting.ErrLocalProxy) {
 		t.Errorf("%+v, want a send that uses up no resend, and names the mode", r)
 	}
 	b.evidence = b.newEvidence(b.cfg)

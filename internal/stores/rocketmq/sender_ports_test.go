@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // listen serves each connection to a new port, and returns its address.
@@ -63,10 +64,10 @@ func TestSendingVerifiesTheBrokersCertificate(t *testing.T) {
 		b := bench{t: t, cfg: config.RocketMQ{NameServers: []string{names}, Topic: "t", TLS: config.TLS{Enabled: true, CAFile: ca}}}
 		return b.newSender(b.cfg).Send(t.Context(), outgoing([]string{"m"}))[0]
 	}
-	if r := send("127.0.0.1"); r.Outcome != rocketmq.Stored {
+	if r := send("127.0.0.1"); r.Outcome != reservation.SendStored {
 		t.Errorf("to the broker that the certificate names: %+v", r)
 	}
-	if r := send("localhost"); r.Outcome != rocketmq.Unavailable || !errors.As(r.Err, new(x509.HostnameError)) {
+	if r := send("localhost"); r.Outcome != reservation.SendUnavailable || !errors.As(r.Err, new(x509.HostnameError)) {
 		t.Errorf("to another: %+v, want it refused for its certificate", r)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Every reply that a broker can give, and its outcome.
@@ -19,29 +20,29 @@ func TestRepliesAreClassified(t *testing.T) {
 	tests := map[string]struct {
 		code    int
 		ext     map[string]string
-		outcome rocketmq.Outcome
+		outcome reservation.SendOutcome
 		cause   string
 	}{
-		"stored":            {0, acknowledged, rocketmq.Stored, ""},
-		"without a place":   {0, map[string]string{"queueId": "1"}, rocketmq.Stored, ""},
-		"flush disk":        {10, acknowledged, rocketmq.Unknown, rocketmq.CauseStoredWeakly},
-		"no slave":          {11, acknowledged, rocketmq.Unknown, rocketmq.CauseStoredWeakly},
-		"flush slave":       {12, acknowledged, rocketmq.Unknown, rocketmq.CauseStoredWeakly},
-		"system error":      {1, nil, rocketmq.Unknown, rocketmq.CauseBrokerError},
-		"busy":              {2, nil, rocketmq.Unavailable, rocketmq.CauseBrokerBusy},
-		"too large":         {13, nil, rocketmq.Refused, rocketmq.CauseMessageIllegal},
-		"not available":     {14, nil, rocketmq.Unavailable, rocketmq.CauseBrokerBusy},
-		"no permission":     {16, nil, rocketmq.Unavailable, rocketmq.CauseNoPermission},
-		"no topic":          {17, nil, rocketmq.Unavailable, rocketmq.CauseTopicMissing},
-		"invalid parameter": {29, nil, rocketmq.Refused, rocketmq.CauseInvalidParameter},
-		"flow control":      {215, nil, rocketmq.Unavailable, rocketmq.CauseBrokerBusy},
+		"stored":            {0, acknowledged, reservation.SendStored, ""},
+		"without a place":   {0, map[string]string{"queueId": "1"}, reservation.SendStored, ""},
+		"flush disk":        {10, acknowledged, reservation.SendUnknown, rocketmq.CauseStoredWeakly},
+		"no slave":          {11, acknowledged, reservation.SendUnknown, rocketmq.CauseStoredWeakly},
+		"flush slave":       {12, acknowledged, reservation.SendUnknown, rocketmq.CauseStoredWeakly},
+		"system error":      {1, nil, reservation.SendUnknown, rocketmq.CauseBrokerError},
+		"busy":              {2, nil, reservation.SendUnavailable, rocketmq.CauseBrokerBusy},
+		"too large":         {13, nil, reservation.SendRefused, rocketmq.CauseMessageIllegal},
+		"not available":     {14, nil, reservation.SendUnavailable, rocketmq.CauseBrokerBusy},
+		"no permission":     {16, nil, reservation.SendUnavailable, rocketmq.CauseNoPermission},
+		"no topic":          {17, nil, reservation.SendUnavailable, rocketmq.CauseTopicMissing},
+		"invalid parameter": {29, nil, reservation.SendRefused, rocketmq.CauseInvalidParameter},
+		"flow control":      {215, nil, reservation.SendUnavailable, rocketmq.CauseBrokerBusy},
 
 		// The name of a case is the text of its reply.
-		"org.apache.rocketmq.acl.common.AclException: no": {1, nil, rocketmq.Unavailable, rocketmq.CauseNoPermission},
-		"[PC_SYNCHRONIZED]broker busy":                    {1, nil, rocketmq.Unavailable, rocketmq.CauseBrokerBusy},
-		"in-sync replicas not enough":                     {1, nil, rocketmq.Unavailable, rocketmq.CauseBrokerBusy},
-		"create mapped file failed":                       {1, nil, rocketmq.Unavailable, rocketmq.CauseBrokerBusy},
-		"something new":                                   {4711, nil, rocketmq.Unknown, rocketmq.CauseBrokerError},
+		"org.apache.rocketmq.acl.common.AclException: no": {1, nil, reservation.SendUnavailable, rocketmq.CauseNoPermission},
+		"[PC_SYNCHRONIZED]broker busy":                    {1, nil, reservation.SendUnavailable, rocketmq.CauseBrokerBusy},
+		"in-sync replicas not enough":                     {1, nil, reservation.SendUnavailable, rocketmq.CauseBrokerBusy},
+		"create mapped file failed":                       {1, nil, reservation.SendUnavailable, rocketmq.CauseBrokerBusy},
+		"something new":                                   {4711, nil, reservation.SendUnknown, rocketmq.CauseBrokerError},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -52,7 +53,7 @@ func TestRepliesAreClassified(t *testing.T) {
 			names := fakeRoute(t, 1, map[string]string{"b": broker.addr()})
 			b := bench{t: t, cfg: config.RocketMQ{NameServers: []string{names.addr()}, Topic: "t", ConsumerGroup: "g"}}
 			r := b.newSender(b.cfg).Send(t.Context(), outgoing([]string{"m"}))[0]
-			if r.Outcome != tt.outcome || r.Cause != tt.cause || (r.Err == nil) != (tt.outcome == rocketmq.Stored) {
+			if r.Outcome != tt.outcome || r.Cause != tt.cause || (r.Err == nil) != (tt.outcome == reservation.SendStored) {
 				t.Errorf("%+v, want %s %s", r, tt.outcome, tt.cause)
 			}
 			if placed := tt.code == 0 && len(tt.ext) == 3; placed != (r.Position != "") {
@@ -91,7 +92,7 @@ func TestCloseDoesNotWaitForEver(t *testing.T) {
 		t.Errorf("Close: %v, want a time-out", err)
 	}
 	giveUp()
-	if r := (<-done)[0]; r.Outcome != rocketmq.Unknown {
+	if r := (<-done)[0]; r.Outcome != reservation.SendUnknown {
 		t.Errorf("%+v, want unknown", r)
 	}
 }

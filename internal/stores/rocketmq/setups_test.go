@@ -25,7 +25,9 @@ func TestAnOffsetBeyondTheEndProvesNothing(t *testing.T) {
 	unread, retried, neighbour := b.sendTo(broker, 0), b.sendTo(broker, 1), b.sendTo(broker, 1)
 	b.sendBack(retried, 1)
 	b.passAll()
-	stacktest.Eventually(t, func() error { return b.allAre(reservation.MessageRetrying, "%RETRY%", []rocketmq.Query{retried}) })
+	stacktest.Eventually(t, func() error {
+		return b.allAre(reservation.MessageRetrying, "%RETRY%", []reservation.MessageQuery{retried})
+	})
 
 	b.setOffset(broker, b.cfg.Topic, 0, 1_000_000)
 	b.setOffset(broker, "%RETRY%"+b.cfg.ConsumerGroup, 0, 2)
@@ -52,7 +54,7 @@ func TestAStrayPositionConcernsItsMessageAlone(t *testing.T) {
 	for _, position := range []rocketmq.Position{inside, noQueue, beyond} {
 		lost := b.neverSent()
 		lost.Sends, lost.Position = 1, position.String()
-		found := b.gather([]rocketmq.Query{sent, lost})
+		found := b.gather([]reservation.MessageQuery{sent, lost})
 		if found[lost.MessageID].State != reservation.MessageAbsent || found[sent.MessageID].State != reservation.MessagePending {
 			t.Errorf("at %s: %+v, want it ABSENT and its neighbour PENDING", position, found)
 		}
@@ -131,15 +133,15 @@ func TestAWriteOnlyDeadLetterTopicIsNamed(t *testing.T) {
 // The setting says remoting, but the group uses POP.
 func TestPOPIsFoundWhateverTheSettingSays(t *testing.T) {
 	t.Parallel()
-	signs := map[string]func(b *bench, q rocketmq.Query){
-		"retry topic": func(b *bench, _ rocketmq.Query) {
+	signs := map[string]func(b *bench, q reservation.MessageQuery){
+		"retry topic": func(b *bench, _ reservation.MessageQuery) {
 			if err := b.stack.CreateTopic(b.t.Context(), "%RETRY%"+b.cfg.ConsumerGroup+"_"+b.cfg.Topic, 1); err != nil {
 				b.t.Fatal(err)
 			}
 		},
 	}
 	if !stackOf(t).RocketMQ4() {
-		signs["consume mode"] = func(b *bench, q rocketmq.Query) {
+		signs["consume mode"] = func(b *bench, q reservation.MessageQuery) {
 			b.ask(b.brokerOf(q), requestSetConsumeMode, nil, fmt.Sprintf(`{"topic":%q,"consumerGroup":%q,"mode":"POP"}`, b.cfg.Topic, b.cfg.ConsumerGroup))
 		}
 	}

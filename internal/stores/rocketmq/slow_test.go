@@ -43,7 +43,7 @@ func TestSlowBrokersThatBreak(t *testing.T) {
 	step("a message that was acknowledged and lost is ABSENT", testLostMessage)
 }
 
-func testBetweenRetries(b *bench, sent []rocketmq.Query) {
+func testBetweenRetries(b *bench, sent []reservation.MessageQuery) {
 	retried := sent[:5]
 	failing := make(map[string]bool)
 	for _, q := range retried {
@@ -61,11 +61,11 @@ func testBetweenRetries(b *bench, sent []rocketmq.Query) {
 	stop()
 	b.want(reservation.MessageRetrying, "", retried...)
 	b.want(reservation.MessageConsumed, "", sent[5:]...)
-	other := rocketmq.Query{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()}
+	other := reservation.MessageQuery{MessageID: b.ids(1)[0], ReservedAtMS: nowMS()}
 	b.want(reservation.MessageAbsent, "", other)
 }
 
-func testHangingBroker(b *bench, sent []rocketmq.Query) {
+func testHangingBroker(b *bench, sent []reservation.MessageQuery) {
 	hung := b.stack.Brokers()[1]
 	if err := hung.Pause(); err != nil {
 		b.t.Fatal(err)
@@ -77,7 +77,7 @@ func testHangingBroker(b *bench, sent []rocketmq.Query) {
 	b.eventually(reservation.MessageConsumed, sent[9])
 }
 
-func testKilledBroker(b *bench, sent []rocketmq.Query) {
+func testKilledBroker(b *bench, sent []reservation.MessageQuery) {
 	pending := b.send(20)
 	killed := b.stack.Brokers()[1]
 	b.awaitOffsetsOnDisk(killed)
@@ -136,7 +136,7 @@ func (b *bench) awaitOffsetsOnDisk(broker *devstack.Service) {
 	}
 }
 
-func positionOf(queries []rocketmq.Query, id string) string {
+func positionOf(queries []reservation.MessageQuery, id string) string {
 	for _, q := range queries {
 		if q.MessageID == id {
 			return q.Position
@@ -150,7 +150,7 @@ func testLostMessage(b *bench) {
 	victim := b.stack.Brokers()[1]
 	// The old sender may take 30 s to learn that the broker is back.
 	b.sender = b.newSender(b.cfg)
-	var lost []rocketmq.Query
+	var lost []reservation.MessageQuery
 	for deadline := time.Now().Add(testLimit); len(lost) == 0; {
 		for _, q := range b.send(40) {
 			if position, _ := rocketmq.ParsePosition(q.Position); position.Broker == victim.Name() {

@@ -125,7 +125,7 @@ func (b *brokerPass) fillQueue(ctx context.Context, key queueKey, run *sweepRun)
 		}
 		covered = coverage{first.StoreMS + 1, UnknownWindowTooLarge}
 	case w.mayLackOlder && b.info.EarliestMS > run.startMS:
-		covered = coverage{b.info.EarliestMS + 1, UnknownRetention}
+		covered = coverage{b.info.EarliestMS + 1, reservation.CauseRetentionPassed}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -42,7 +42,7 @@ func TestDelayedMessagesAreNotPulledUnasked(t *testing.T) {
 	var found map[string]reservation.MessageEvidence
 	stacktest.Eventually(t, func() error { // a retry waits for only a second here, which a slow search can miss
 		b.sendBack(failed, 1)
-		found = fresh.GatherWithoutDelayed(t.Context(), nowMS(), []rocketmq.Query{passed, pending})
+		found = fresh.GatherWithoutDelayed(t.Context(), nowMS(), []reservation.MessageQuery{passed, pending})
 		if e := found[passed.MessageID]; e.State != reservation.MessageUnknown || e.Cause != rocketmq.UnknownDelayedUnread {
 			return fmt.Errorf("a message that may wait for its retry is %+v", e)
 		}

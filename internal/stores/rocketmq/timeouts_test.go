@@ -25,13 +25,13 @@ func (b *bench) withShortestTimeout(cfg config.RocketMQ, try func(e *rocketmq.Ev
 }
 
 // allUnreachable is nil if all are UNKNOWN because a request, not the pass, ran out of time.
-func allUnreachable(t *testing.T, e *rocketmq.Evidence, queries []rocketmq.Query) error {
+func allUnreachable(t *testing.T, e *rocketmq.Evidence, queries []reservation.MessageQuery) error {
 	t.Helper()
 	return isOrUnknown(t, gather(t, e, queries), reservation.MessageUnknown, rocketmq.UnknownBroker)
 }
 
 // allPending returns nil if all are PENDING. UNKNOWN may be a late answer and is an error; other states are fatal.
-func allPending(t *testing.T, e *rocketmq.Evidence, queries []rocketmq.Query) error {
+func allPending(t *testing.T, e *rocketmq.Evidence, queries []reservation.MessageQuery) error {
 	t.Helper()
 	return isOrUnknown(t, gather(t, e, queries), reservation.MessagePending, "")
 }

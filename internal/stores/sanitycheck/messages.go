@@ -214,7 +214,7 @@ func (c *Checker) gather(ctx context.Context, sample []reservation.Reservation) 
 		queries[i].Position, queries[i].WhoSent = "", true
 	}
 	evidence := c.Messages.Gather(ctx, nowMS, queries)
-	lasting := []string{rocketmq.UnknownRetention, rocketmq.UnknownWindowTooLarge, rocketmq.UnknownPOP, rocketmq.UnknownKey, rocketmq.UnknownInvalidQuery}
+	lasting := []string{reservation.CauseRetentionPassed, rocketmq.UnknownWindowTooLarge, rocketmq.UnknownPOP, rocketmq.UnknownKey, rocketmq.UnknownInvalidQuery}
 	for _, e := range evidence {
 		if e.State == reservation.MessageUnknown && !slices.Contains(lasting, e.Cause) {
 			return evidence, fmt.Errorf("search for messages: %s: %s", e.Cause, e.Detail)

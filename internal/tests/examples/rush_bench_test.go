@@ -18,6 +18,7 @@ import (
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 )
 
@@ -144,7 +145,7 @@ func wholeSale(t *testing.T, buyers int) saleResult {
 	if r.soldOut > 0 && r.orders != rushUnits {
 		t.Errorf("buyers were told SOLD_OUT, but only %d have an order", r.orders)
 	}
-	sold := salereport.Count(r.orders)
+	sold := figures.Count(r.orders)
 	if total.Units.Sold != sold || total.Buyers.Ordered != sold || total.Units.Left != rushUnits-sold || total.Units.Unexplained != 0 {
 		t.Errorf("%d buyers have an order, and the sale report says %+v, %+v; %+v", len(ordered), total.Units, total.Buyers, r)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/reservation"
@@ -52,12 +53,12 @@ func (w *world) compareSaleReport(ctx context.Context, reader *salereport.Reader
 }
 
 type (
-	unitCount  struct{ toSell, sold, cancelled, waiting, left, unexplained salereport.Count }
-	buyerCount struct{ ordered, cancelled, gotNothing, waiting, unexplained salereport.Count }
+	unitCount  struct{ toSell, sold, cancelled, waiting, left, unexplained figures.Count }
+	buyerCount struct{ ordered, cancelled, gotNothing, waiting, unexplained figures.Count }
 )
 
 // refusedWithoutTrace counts the refusals whose claim names no version and whose hash is lost.
-func (w *world) refusedWithoutTrace() (n salereport.Count) {
+func (w *world) refusedWithoutTrace() (n figures.Count) {
 	for _, id := range column[string](w, `SELECT reservation_id FROM seckill.reservation_claim WHERE outcome = 'REJECTED' AND activity_version IS NULL`) {
 		if r := w.purchaseWithID(id); r != nil && w.redis.Exists(w.ctx, r.scope.ReservationKey(id)).Val() == 0 {
 			n++
@@ -77,7 +78,7 @@ func (w *world) ownSaleReport() (total unitCount, buyers buyerCount) {
 		if err != nil { // a roll has not opened it yet
 			available = row[2]
 		}
-		byVersion[b.Version].left += salereport.Count(available + w.onTheirWayTo(b))
+		byVersion[b.Version].left += figures.Count(available + w.onTheirWayTo(b))
 	}
 	c := &census{world: w, verdicts: w.verdicts()}
 	placed := map[string]bool{}
@@ -90,10 +91,10 @@ func (w *world) ownSaleReport() (total unitCount, buyers buyerCount) {
 		}
 	}
 	newest := slices.Max(slices.Collect(maps.Keys(byVersion)))
-	handed := func(version int64) salereport.Count { // what a version got from those before it
-		return salereport.Count(column[int64](w, `SELECT coalesce(allocated, total) FROM seckill.scope_allocation WHERE activity_version = $1`, version)[0])
+	handed := func(version int64) figures.Count { // what a version got from those before it
+		return figures.Count(column[int64](w, `SELECT coalesce(allocated, total) FROM seckill.scope_allocation WHERE activity_version = $1`, version)[0])
 	}
-	var restocked salereport.Count
+	var restocked figures.Count
 	for version, units := range byVersion {
 		if units.left == 0 { // a held unit that is pending withdrawal counts only as withdrawn
 			units.waiting -= min(units.waiting, w.pendingWithdrawal(version))
@@ -101,20 +102,20 @@ func (w *world) ownSaleReport() (total unitCount, buyers buyerCount) {
 		if version < newest { // what it has not sold or passed on stays with its cancelled orders
 			back := w.withheldNoLonger(version, units.sold)
 			restocked += back
-			stayed := handed(version) + back + salereport.Count(c.adjusted(version)) - handed(version+1) - w.carriedFrom(version) - units.sold
+			stayed := handed(version) + back + figures.Count(c.adjusted(version)) - handed(version+1) - w.carriedFrom(version) - units.sold
 			units.left, units.waiting, units.cancelled = 0, 0, min(units.cancelled, max(stayed, 0))
 		}
 		total = unitCount{0, total.sold + units.sold, total.cancelled + units.cancelled, total.waiting + units.waiting, total.left + units.left, 0}
 	}
-	total.toSell = restocked + salereport.Count(w.played[0].number("units")+column[int64](w, `
+	total.toSell = restocked + figures.Count(w.played[0].number("units")+column[int64](w, `
 		SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply WHERE kind <> 'carried'`)[0])
 	total.unexplained = total.toSell - total.sold - total.cancelled - total.waiting - total.left
 	return total, buyers
 }
 
 // withheldNoLonger counts the withheld units of a rolled version that its row in the reference shop has sold or passed on.
-func (w *world) withheldNoLonger(version int64, sold salereport.Count) salereport.Count {
-	return salereport.Count(column[int64](w, `
+func (w *world) withheldNoLonger(version int64, sold figures.Count) figures.Count {
+	return figures.Count(column[int64](w, `
 		SELECT greatest(-sum(sign(amount) * booked) - greatest((SELECT total FROM shop.stock WHERE activity_version = $1) - $2, 0), 0)::bigint
 		FROM seckill.stock_supply WHERE activity_version = $1 AND kind = 'withheld' AND EXISTS (TABLE seckill.reference_version)`, version, int64(sold))[0])
 }
@@ -132,18 +133,18 @@ func (w *world) onTheirWayTo(b reservation.Scope) (units int64) {
 }
 
 // pendingWithdrawal counts the units that open withdrawals have booked, and not yet taken from the version.
-func (w *world) pendingWithdrawal(version int64) (units salereport.Count) {
+func (w *world) pendingWithdrawal(version int64) (units figures.Count) {
 	for _, row := range column[withdrawal](w, `SELECT (supply_id, activity_version, bucket_id, booked) FROM seckill.stock_supply
 		WHERE (activity_version, state) = ($1, 'OUT') AND amount < 0`, version) {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: version, Bucket: row.Bucket}
 		moved, _ := w.redis.HGet(w.ctx, scope.TransferKey(row.ID), "amount").Int64()
-		units += salereport.Count(max(row.Units-moved, 0))
+		units += figures.Count(max(row.Units-moved, 0))
 	}
 	return units
 }
 
-func (w *world) carriedFrom(version int64) salereport.Count {
-	return salereport.Count(column[int64](w, `SELECT coalesce(sum((detail ->> 'units')::bigint), 0)::bigint FROM seckill.audit_log
+func (w *world) carriedFrom(version int64) figures.Count {
+	return figures.Count(column[int64](w, `SELECT coalesce(sum((detail ->> 'units')::bigint), 0)::bigint FROM seckill.audit_log
 		WHERE action = 'supply_begun' AND detail -> 'from_version' = to_jsonb($1::bigint)`, version)[0])
 }
 

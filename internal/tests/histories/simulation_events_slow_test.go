@@ -13,7 +13,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -343,7 +342,7 @@ func compareDeeply(d *simulation, s step) string {
 func repairByHand(d *simulation, s step) string {
 	return d.errand(s, func() string {
 		ordered := d.oldest(int64(len(d.purchases)), "CREATED", nil)
-		outcome := d.reconcileByHand(reconcile.Filter{}, true, true)
+		outcome := d.reconcileByHand(reservation.Selection{}, true, true)
 		behind := slices.ContainsFunc(ordered, func(r *purchase) bool { return d.redis.status(r) == "ENQUEUED" })
 		d.expectf(!behind || d.explained(shown), "step: a repair leaves an order unconfirmed: %s", outcome)
 		return outcome

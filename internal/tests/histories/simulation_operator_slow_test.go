@@ -289,7 +289,7 @@ func (d *simulation) run(words []string) string {
 			}
 			return nil
 		}
-		in := reconcile.Filter{ActivityID: flag("activity"), SKUID: flag("sku"), Version: number("version"), Bucket: number("bucket")}
+		in := reservation.Selection{ActivityID: flag("activity"), SKUID: flag("sku"), Version: number("version"), Bucket: number("bucket")}
 		return d.reconcileByHand(in, slices.Contains(words, "--deep"), slices.Contains(words, "--repair"))
 	case command == "task approve" && flag("kind") != "":
 		return d.approveHalts(flag("action"))
@@ -350,7 +350,7 @@ func (d *simulation) approveHalts(action string) string {
 }
 
 // reconcileByHand is `reconciler reconcile`.
-func (d *simulation) reconcileByHand(in reconcile.Filter, deep, repair bool) string {
+func (d *simulation) reconcileByHand(in reservation.Selection, deep, repair bool) string {
 	defer func() { d.lastCommand = time.Now() }()
 	d.setClocks()
 	return d.inDaemon(operatorName, step{"reconcile"}, func(ctx context.Context, cli *daemon.Daemon) (any, error) {

@@ -40,5 +40,5 @@ func TestOnlyPackageConfigMakesAConfiguration(t *testing.T) {
 // A worker takes nil sanity checks as passed. Only wireReleases sets them, after they were found not to be nil.
 func TestOnlyTheDaemonsWiringSetsSanityChecks(t *testing.T) {
 	t.Parallel()
-	readUses(t).forbid(t, `(w|\w+\..+)\.(SanityChecks|Controls)`, outside(`internal/(worker/worker|daemon/daemon|services/services)\.go`))
+	readUses(t).forbid(t, `(w|\w+\..+)\.SanityChecks`, outside(`(internal/(worker/worker|daemon/daemon|services/services)|fencer/earlyrecovery/actor)\.go`))
 }

@@ -39,8 +39,8 @@ func TestFrontEndsCallWholeActions(t *testing.T) {
 // The stores import the workers' packages for the types of their interfaces, so an import rule cannot say this.
 func TestStoresRunNoWorker(t *testing.T) {
 	t.Parallel()
-	const aWorker = `scanner\.(Scanner|Dispatcher)|fencer\.(Fencer|Refencer|Gate)|compensator\.(Compensator|FenceGate)|` +
-		`reconcile\.(Reconciler|Counter)|stockcount\.Counter|transfer\.(Worker|Planner|Filler|Rebalancer)`
+	const aWorker = `scanner\.(Scanner|Dispatcher)|fencer\.(Fencer|Refencer)|compensator\.(Compensator|FenceGate)|` +
+		`reconcile\.Reconciler|stockcount\.Counter|transfer\.(Worker|Planner|Filler|Rebalancer)`
 	readUses(t).forbid(t, aWorker, inside(`internal/stores/.*`))
 }
 

@@ -216,7 +216,7 @@ func (s *mixedShop) order(users int) {
 	for i := range users {
 		answer := gateway.Reserve(s.t.Context(), []shop.Request{{UserID: fmt.Sprint("u", i), RequestID: fmt.Sprint("q", i)}})[0]
 		s.must(answer.Err)
-		s.must(gateway.Mark(s.t.Context(), []reservation.Reservation{answer.Reservation}, []rocketmq.SendResult{{Outcome: rocketmq.Stored}}))
+		s.must(gateway.Mark(s.t.Context(), []reservation.Reservation{answer.Reservation}, []rocketmq.SendResult{{Outcome: reservation.SendStored}}))
 		body, err := reservation.NewOrderMessage(answer.Reservation).Marshal()
 		s.must(err)
 		_, _, err = consumer.Consume(s.t.Context(), shop.Delivery{Body: body})

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/message"
 
 	"github.com/seckill/reconciler/internal/chart"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -20,12 +21,12 @@ import (
 type figure struct {
 	label string
 	style string
-	value salereport.Count
+	value figures.Count
 	extra bool // people see it only if it is known
 	ms    bool // it is a time
 	// reasons split a figure of buyers who got nothing.
 	outcome salereport.Outcome
-	reasons map[string]salereport.Count
+	reasons map[string]figures.Count
 }
 
 // group is the figures that answer one question.
@@ -98,11 +99,11 @@ const (
 func (f figure) shown() bool {
 	rare := f.label == soldWithoutOrder || f.label == paidBeyondQuota
 
-	return (!f.extra || f.value != salereport.Unknown) && (!rare || f.value != 0)
+	return (!f.extra || f.value != figures.Unknown) && (!rare || f.value != 0)
 }
 
-func oddIf(n salereport.Count) string {
-	if n != 0 && n != salereport.Unknown {
+func oddIf(n figures.Count) string {
+	if n != 0 && n != figures.Unknown {
 		return oddRow
 	}
 	return ""
@@ -116,15 +117,15 @@ func (f figure) commonestFirst() []string {
 var digits = message.NewPrinter(language.English)
 
 // number is a count as people read it.
-func (s *Statement) number(n salereport.Count) string {
-	if n == salereport.Unknown {
+func (s *Statement) number(n figures.Count) string {
+	if n == figures.Unknown {
 		return s.word("account.unknown")
 	}
 	return digits.Sprintf("%d", int64(n))
 }
 
 func (s *Statement) value(f figure) string {
-	if !f.ms || f.value == salereport.Unknown {
+	if !f.ms || f.value == figures.Unknown {
 		return s.number(f.value)
 	}
 	switch d := time.Duration(f.value) * time.Millisecond; {
@@ -143,11 +144,11 @@ func (s *Statement) addPictures(total salereport.Figures) {
 	}
 }
 
-func (s *Statement) unitsPicture(u salereport.Units) string {
+func (s *Statement) unitsPicture(u figures.Units) string {
 	b := chart.Bars{ID: "chart-units", Title: s.word("account.picture_units"), Description: s.Lead[0], Series: s.words("account.unit_units"), None: s.word("account.unknown")}
 	for i, bar := range []struct {
 		label  string
-		units  salereport.Count
+		units  figures.Count
 		colour int
 	}{
 		{"account.sold", u.Sold, 1},
@@ -158,7 +159,7 @@ func (s *Statement) unitsPicture(u salereport.Units) string {
 		{"account.units_unexplained", u.Unexplained, 3},
 	} {
 		value := float64(bar.units)
-		if bar.units == salereport.Unknown {
+		if bar.units == figures.Unknown {
 			value = chart.Unknown
 		}
 		if i < 2 || bar.units != 0 {
@@ -171,7 +172,7 @@ func (s *Statement) unitsPicture(u salereport.Units) string {
 func (s *Statement) salesPicture(steps []salereport.Step) string {
 	l := chart.Line{
 		ID: "chart-sales", Title: s.zoned("account.picture_sales"), Description: s.Lead[0], None: s.word("account.no_orders"), Class: 1,
-		Format: func(v float64) string { return s.number(salereport.Count(v)) },
+		Format: func(v float64) string { return s.number(figures.Count(v)) },
 	}
 	if len(steps) == 0 {
 		return l.SVG()

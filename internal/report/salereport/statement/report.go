@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/markup"
@@ -52,7 +53,7 @@ func (s *Statement) addLead(a *salereport.Report) {
 	if u.SoldWithoutOrder > 0 {
 		sold = texts.Sentences(sold, texts.Say("account.lead_without_order", "n", s.number(u.SoldWithoutOrder)))
 	}
-	if b.Queued != salereport.Unknown {
+	if b.Queued != figures.Unknown {
 		sold = texts.Sentences(sold, texts.Say("account.lead_buyers", "queued", s.number(b.Queued), "nothing", s.number(b.Refused+b.Released)))
 	}
 	if b.Waiting > 0 {
@@ -70,10 +71,10 @@ func (s *Statement) addLead(a *salereport.Report) {
 // completeness says whether the records explain every unit and every buyer.
 func (s *Statement) completeness(a *salereport.Report) (books texts.Text, mood string) {
 	// One SKU's surplus must not hide another's shortage.
-	var units, buyers salereport.Count
+	var units, buyers figures.Count
 	var moving bool
 	for _, sku := range a.SKUs {
-		if n := sku.Units.Unexplained; n != salereport.Unknown {
+		if n := sku.Units.Unexplained; n != figures.Unknown {
 			units, buyers = units+max(n, -n), buyers+max(sku.Buyers.Unexplained, 0)
 		}
 		moving = moving || slices.ContainsFunc(sku.Versions, func(v salereport.Version) bool { return v.InMotion })
@@ -83,7 +84,7 @@ func (s *Statement) completeness(a *salereport.Report) (books texts.Text, mood s
 	switch {
 	case units+buyers > 0:
 		books, mood = texts.Say("account.lead_unexplained", "units", s.number(units), "buyers", s.number(buyers)), "bad"
-	case a.Total.Units.Unexplained == salereport.Unknown:
+	case a.Total.Units.Unexplained == figures.Unknown:
 		books, mood = texts.Say("account.lead_unknown"), "warn"
 	case len(a.Unread) > 0:
 		books, mood = texts.Say("account.lead_unread"), "warn"
@@ -157,7 +158,7 @@ func (s *Statement) addTotal(g group, total salereport.Figures) {
 			continue
 		}
 		section.Rows = append(section.Rows, Row{Style: f.style, Cells: []string{s.word(f.label), s.value(f)}})
-		var others salereport.Count
+		var others figures.Count
 		for i, reason := range f.commonestFirst() {
 			if i < mostReasons {
 				section.Rows = append(section.Rows, Row{Style: partRow, Cells: []string{s.say(salereport.ReasonText(f.outcome, reason)), s.number(f.reasons[reason])}})
@@ -259,7 +260,7 @@ func (s *Statement) addAccepted(a *salereport.Report) {
 		for _, v := range sku.Versions {
 			for _, d := range v.Reconciliation.Accepted {
 				section.Rows = append(section.Rows, Row{Cells: []string{
-					sku.SKUID, strconv.FormatInt(v.Version, 10), s.say(texts.Kind(d.Check, texts.About{}).Title), d.By, d.Reason, s.number(salereport.Count(d.Count)),
+					sku.SKUID, strconv.FormatInt(v.Version, 10), s.say(texts.Kind(d.Check, texts.About{}).Title), d.By, d.Reason, s.number(figures.Count(d.Count)),
 				}})
 			}
 		}
@@ -346,8 +347,8 @@ func (s *Statement) fillCSV(a *salereport.Report) {
 }
 
 // bare is a count as a spreadsheet reads it.
-func (s *Statement) bare(n salereport.Count) string {
-	if n == salereport.Unknown {
+func (s *Statement) bare(n figures.Count) string {
+	if n == figures.Unknown {
 		return s.number(n)
 	}
 	return strconv.FormatInt(int64(n), 10)

@@ -14,6 +14,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/seckill/reconciler/docs"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/report/salereport/statement"
 	"github.com/seckill/reconciler/internal/report/timeline"
@@ -28,13 +29,13 @@ var noon = time.Date(2026, 11, 11, 12, 0, 0, 0, time.UTC)
 
 // example has two SKUs. text is every value that comes from outside.
 func example(text string) *salereport.Report {
-	figures := func(n salereport.Count) salereport.Figures {
+	figures := func(n figures.Count) salereport.Figures {
 		f := salereport.Figures{
-			Units: salereport.Units{Offered: 5000 * n, Added: 250 * n, Withdrawn: 20 * n, Sold: 4870 * n, Paid: 4795 * n, Unpaid: 75 * n, HeldByCancelled: 48 * n, Left: 312 * n},
-			Buyers: salereport.Buyers{
-				Queued: 5710 * n, Ordered: 4870 * n, Cancelled: 731 * n, Refused: 88 * n, Released: 21 * n, TurnedAway: salereport.Unknown,
-				RefusedBy:  map[string]salereport.Count{text: 88 * n},
-				ReleasedBy: map[string]salereport.Count{"message_lost": 4 * n, "dead_letter": 17 * n},
+			Units: figures.Units{Offered: 5000 * n, Added: 250 * n, Withdrawn: 20 * n, Sold: 4870 * n, Paid: 4795 * n, Unpaid: 75 * n, HeldByCancelled: 48 * n, Left: 312 * n},
+			Buyers: figures.Buyers{
+				Queued: 5710 * n, Ordered: 4870 * n, Cancelled: 731 * n, Refused: 88 * n, Released: 21 * n, TurnedAway: figures.Unknown,
+				RefusedBy:  map[string]figures.Count{text: 88 * n},
+				ReleasedBy: map[string]figures.Count{"message_lost": 4 * n, "dead_letter": 17 * n},
 			},
 			Waits:  salereport.Waits{Orders: 4918 * n, MedianMS: 84, P99MS: 11_300, LongestMS: 912_000},
 			Daemon: salereport.Daemon{ResentOrdered: 143 * n, Released: 109 * n, Returned: 683 * n, SoldAgain: 466 * n, Repairs: 12 * n, Decided: 2 * n},
@@ -155,7 +156,7 @@ func TestEveryFormatHasTheNumbersInBothLanguages(t *testing.T) {
 func TestTheLeadStatesOnlyWhatIsKnown(t *testing.T) {
 	for says, change := range map[string]func(*salereport.Report){
 		"Units: 6.":        func(a *salereport.Report) { a.SKUs[0].Units.Unexplained, a.SKUs[1].Units.Unexplained = 3, -3 },
-		"shown as unknown": func(a *salereport.Report) { a.Total.Units.Unexplained = salereport.Unknown },
+		"shown as unknown": func(a *salereport.Report) { a.Total.Units.Unexplained = figures.Unknown },
 		"Every unit is accounted for. Redis lost reservations, and 7 were restored": func(a *salereport.Report) { a.Total.Daemon.Restored = 7 },
 		"Every unit is accounted for. Redis lost data of this sale": func(a *salereport.Report) {
 			a.SKUs[0].Decisions = []salereport.Decision{{Action: "resolved", Kind: "config_missing"}}
@@ -215,7 +216,7 @@ func TestExcelShowsIdsAsText(t *testing.T) {
 		}
 	}
 	a := example("x")
-	a.SKUs[1].Units.Unexplained, a.SKUs[1].Units.Left = -2, salereport.Unknown
+	a.SKUs[1].Units.Unexplained, a.SKUs[1].Units.Left = -2, figures.Unknown
 	rows, err := csv.NewReader(strings.NewReader(write(t, statement.Of(a, texts.English, time.UTC), "csv"))).ReadAll()
 	if err != nil {
 		t.Fatal(err)

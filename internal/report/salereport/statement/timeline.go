@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/report/timeline"
 	"github.com/seckill/reconciler/internal/texts"
@@ -12,11 +13,11 @@ import (
 // countingCommands returns the report with one decision for each command, as people count them. JSON and CSV count
 // reservations and tasks.
 func countingCommands(a *salereport.Report) *salereport.Report {
-	count := func(skuID string) salereport.Count {
+	count := func(skuID string) figures.Count {
 		if decisions, known := a.Timeline.Decisions(skuID); known {
-			return salereport.Count(len(decisions))
+			return figures.Count(len(decisions))
 		}
-		return salereport.Unknown
+		return figures.Unknown
 	}
 	counted := *a
 	counted.Total.Daemon.Decided, counted.SKUs = count(""), slices.Clone(a.SKUs)
