@@ -24,7 +24,7 @@ import (
 
 // Gate is what the compensator needs of a [FenceGate].
 type Gate interface {
-	Ready(ctx context.Context) error
+	Ready(ctx context.Context, scopes []reservation.Scope) error
 	Fence(ctx context.Context, cases []worker.Case, tally *worker.Tally) Fenced
 }
 
@@ -52,7 +52,7 @@ func (c *Compensator) Settle(ctx context.Context, cases []worker.Case, tally *wo
 	defer done()
 	for decisions := 1; len(cases) > 0; decisions++ {
 		if slices.ContainsFunc(cases, worker.Case.Releases) {
-			if err := c.ready(ctx, cases); err != nil {
+			if err := c.Gate.Ready(ctx, worker.ScopesOf(cases)); err != nil {
 				cases = c.hold(ctx, cases, err, tally)
 			}
 		}
@@ -144,21 +144,6 @@ func (c *Compensator) hold(ctx context.Context, cases []worker.Case, err error, 
 	tally.Did(worker.DoneHalted, len(held))
 	c.Actor.Defer(ctx, held, tally)
 	return others
-}
-
-// scopedGate is a gate that can answer for some scopes only, so that an unreachable scope holds up no other.
-type scopedGate interface {
-	ReadyIn(ctx context.Context, scopes []reservation.Scope) error
-}
-
-var _ scopedGate = (*FenceGate)(nil)
-
-// ready asks the gate about the cases' scopes, or about all scopes if it has no method for that.
-func (c *Compensator) ready(ctx context.Context, cases []worker.Case) error {
-	if scoped, ok := c.Gate.(scopedGate); ok {
-		return scoped.ReadyIn(ctx, worker.ScopesOf(cases))
-	}
-	return c.Gate.Ready(ctx)
 }
 
 // Pass settles the due reservations in RELEASE_PENDING and REJECTED. It leaves the others to the fencer.

@@ -21,7 +21,7 @@ type shop struct {
 	whileApplying func()
 }
 
-func (s *shop) Ready(context.Context) error { return s.changed }
+func (s *shop) Ready(context.Context, []reservation.Scope) error { return s.changed }
 
 func (s *shop) Fence(_ context.Context, cases []worker.Case, _ *worker.Tally) Fenced {
 	s.did = append(s.did, "fence")

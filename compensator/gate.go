@@ -17,17 +17,14 @@ type ClaimStore interface {
 	worker.Claims
 	// ReadyToRelease returns a *[NotReadyError] if the order trigger is missing or PostgreSQL has changed. It
 	// saves PostgreSQL's identity in Redis, so that a later restore is detected. The rule is that of pgauthority.Guard.
-	ReadyToRelease(ctx context.Context) error
+	// It checks only the given scopes, so that an unreachable scope does not block the others.
+	ReadyToRelease(ctx context.Context, scopes []reservation.Scope) error
 	// Fence claims reservations as FENCED; whoever claimed first wins.
 	Fence(ctx context.Context, reason string, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
 	// ReleaseUse reads how much of its budget each scope has used.
 	ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]ReleaseUse, error)
-}
-
-// ScopedClaimStore is a [ClaimStore] that can check single scopes, so that an unreachable scope does not
-// block the others.
-type ScopedClaimStore interface {
-	ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error
+	// RecordRejections leaves the fences of these reservations out of ReleaseUse, for at least the window.
+	RecordRejections(ctx context.Context, ids []string, window time.Duration) error
 }
 
 // FenceGate is the only way to a fence. It holds back what max_release or a halt forbids.
@@ -138,15 +135,9 @@ func (e *NotReadyError) Error() string { return e.Kind + ": " + e.Err.Error() }
 // Unwrap is the reason.
 func (e *NotReadyError) Unwrap() error { return e.Err }
 
-// Ready returns nil if units may be released now. After that, the loss of any earlier claim is detected.
-func (g *FenceGate) Ready(ctx context.Context) error { return g.Claims.ReadyToRelease(ctx) }
-
-// ReadyIn is [FenceGate.Ready] for releases in these scopes.
-func (g *FenceGate) ReadyIn(ctx context.Context, scopes []reservation.Scope) error {
-	if scoped, ok := g.Claims.(ScopedClaimStore); ok {
-		return scoped.ReadyToReleaseIn(ctx, scopes)
-	}
-	return g.Ready(ctx)
+// Ready returns nil if units of these scopes may be released now. After that, the loss of any earlier claim is detected.
+func (g *FenceGate) Ready(ctx context.Context, scopes []reservation.Scope) error {
+	return g.Claims.ReadyToRelease(ctx, scopes)
 }
 
 // recheckIdentity checks PostgreSQL's identity after the fence and before Redis acts on it. A restore that
@@ -155,7 +146,7 @@ func (g *FenceGate) recheckIdentity(ctx context.Context, fenced *Fenced, tally *
 	if len(fenced.Won)+len(fenced.Lost) == 0 {
 		return
 	}
-	if err := g.ReadyIn(ctx, worker.ScopesOf(append(slices.Clip(fenced.Won), fenced.Lost...))); err != nil {
+	if err := g.Ready(ctx, worker.ScopesOf(append(slices.Clip(fenced.Won), fenced.Lost...))); err != nil {
 		tally.Failed(fmt.Errorf("nothing that was fenced is released: %w", err))
 		fenced.Unknown = slices.Concat(fenced.Unknown, fenced.Won, fenced.Lost)
 		fenced.Won, fenced.Lost = nil, nil

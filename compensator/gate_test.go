@@ -42,7 +42,9 @@ type ledger struct {
 	unready  error
 }
 
-func (l *ledger) ReadyToRelease(context.Context) error { return l.unready }
+func (l *ledger) ReadyToRelease(context.Context, []reservation.Scope) error { return l.unready }
+
+func (*ledger) RecordRejections(context.Context, []string, time.Duration) error { return nil }
 
 func (l *ledger) Records(context.Context, []string) (map[string]reservation.Record, error) {
 	return l.records, nil

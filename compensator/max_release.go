@@ -59,12 +59,6 @@ func rejected(c *worker.Case) bool {
 // inferred reports whether a release counts toward the limit: neither the consumer nor an operator has asked for it.
 func inferred(c worker.Case) bool { return !c.BeyondLimit && !rejected(&c) }
 
-// RejectionStore is a [ClaimStore] that leaves the fences of rejected reservations out of its [ReleaseUse].
-type RejectionStore interface {
-	// RecordRejections remembers the reservations for at least the window.
-	RecordRejections(ctx context.Context, ids []string, window time.Duration) error
-}
-
 // recordRejections precedes the fence, so that a crash in between cannot make a rejection count.
 func (g *FenceGate) recordRejections(ctx context.Context, cases []worker.Case) error {
 	var ids []string
@@ -73,11 +67,10 @@ func (g *FenceGate) recordRejections(ctx context.Context, cases []worker.Case) e
 			ids = append(ids, cases[i].Member().ID)
 		}
 	}
-	store, ok := g.Claims.(RejectionStore)
-	if !ok || len(ids) == 0 {
+	if len(ids) == 0 {
 		return nil
 	}
-	return store.RecordRejections(ctx, ids, g.Max.Window)
+	return g.Claims.RecordRejections(ctx, ids, g.Max.Window)
 }
 
 // exempts reports whether a release needs no budget, and no other cause halts it.

@@ -13,8 +13,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ReleaseCounters is a [pgauthority.Released] that can tell from a scope's stock alone that there is nothing to fence.
-type ReleaseCounters interface {
+// Released finds the scopes' RELEASED reservations.
+type Released interface {
+	pgauthority.Released
 	// NeverReleased is true for each scope whose stock is complete and counts no release.
 	NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
 }
@@ -43,7 +44,7 @@ type Refencer struct {
 	Observe    worker.Observing
 	Claims     pgauthority.Claims
 	Changed    ChangedPostgres
-	Released   pgauthority.Released
+	Released   Released
 	Registered Registered
 	Scopes     worker.Scopes
 	Tasks      worker.Tasks
@@ -110,11 +111,7 @@ func (r *Refencer) notDone(scopes []reservation.Scope) []reservation.Scope {
 
 // withReleases returns the scopes that have to be walked. The others are done: a release and its count are one step.
 func (r *Refencer) withReleases(ctx context.Context, scopes []reservation.Scope) (rest []reservation.Scope) {
-	counters, ok := r.Released.(ReleaseCounters)
-	if !ok {
-		return scopes
-	}
-	never := counters.NeverReleased(ctx, scopes)
+	never := r.Released.NeverReleased(ctx, scopes)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i, scope := range scopes {

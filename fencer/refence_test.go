@@ -20,7 +20,7 @@ import (
 type changed struct {
 	workable worker.Workable
 	released map[reservation.Scope][]string
-	broken   map[reservation.Scope]error // returned by EachReleased
+	broken   map[reservation.Scope]error // returned by AccountForReleases
 	untaken  error                       // returned by ReportTasks
 	lacking  []reservation.Scope         // in Redis, but not in the registry
 	unknown  []error                     // failures returned by Unregistered
@@ -69,13 +69,17 @@ func (c *changed) Refence(_ context.Context, requests []reservation.FenceRequest
 	return results, nil
 }
 
-func (c *changed) EachReleased(ctx context.Context, s reservation.Scope, do func(context.Context, []string) error) error {
+func (c *changed) AccountForReleases(ctx context.Context, s reservation.Scope, do func(context.Context, []string) error) (reservation.ReleaseAccount, error) {
 	if ids := c.released[s]; len(ids) > 0 {
 		if err := do(ctx, ids); err != nil {
-			return err
+			return reservation.ReleaseAccount{}, err
 		}
 	}
-	return c.broken[s]
+	return reservation.ReleaseAccount{}, c.broken[s]
+}
+
+func (*changed) NeverReleased(_ context.Context, scopes []reservation.Scope) []bool {
+	return make([]bool, len(scopes))
 }
 
 func (c *changed) refencer() *Refencer {
@@ -213,9 +217,9 @@ func (c *counted) NeverReleased(_ context.Context, scopes []reservation.Scope) (
 	return never
 }
 
-func (c *counted) EachReleased(ctx context.Context, s reservation.Scope, do func(context.Context, []string) error) error {
+func (c *counted) AccountForReleases(ctx context.Context, s reservation.Scope, do func(context.Context, []string) error) (reservation.ReleaseAccount, error) {
 	c.walked = append(c.walked, s)
-	return c.changed.EachReleased(ctx, s, do)
+	return c.changed.AccountForReleases(ctx, s, do)
 }
 
 func TestAScopeGoesOnOnceItIsDone(t *testing.T) {

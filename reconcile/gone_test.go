@@ -168,11 +168,11 @@ type afterPages struct {
 	do    func()
 }
 
-func (a *afterPages) OrderPage(ctx context.Context, activityID, skuID, after string, limit int) ([]string, error) {
+func (a *afterPages) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]stockcount.Order, error) {
 	if a.pages--; a.pages == 0 {
 		a.do()
 	}
-	return a.Claims.OrderPage(ctx, activityID, skuID, after, limit)
+	return a.Claims.OrderRows(ctx, activityID, skuID, after, limit)
 }
 
 // Redis goes down, comes back empty or refuses writes during a deep pass.

@@ -16,16 +16,10 @@ type ImportRegistry interface {
 	ImportedVersions(ctx context.Context, activityID, skuID string) ([]reservation.ImportedVersion, error)
 }
 
-// OwnerReader is a [stockcount.Stocks] that can tell what that tool has changed since.
-type OwnerReader interface {
-	OwnerChanges(ctx context.Context, versions []reservation.ImportedVersion) ([]reservation.OwnerChange, []error)
-}
-
 // readOwners gives the readings of imported scopes what their owner has changed.
 func (r *run) readOwners(ctx context.Context, readings []*skuReading) {
 	registry, knows := r.source.Registry.(ImportRegistry)
-	redis, reads := r.source.Stocks.(OwnerReader)
-	if !knows || !reads || len(readings) == 0 {
+	if !knows || len(readings) == 0 {
 		return
 	}
 	versions, err := registry.ImportedVersions(ctx, r.options.Filter.ActivityID, r.options.Filter.SKUID)
@@ -45,7 +39,7 @@ func (r *run) readOwners(ctx context.Context, readings []*skuReading) {
 		r.imported[v.VersionID] = !v.NoOwner
 	}
 	versions = slices.DeleteFunc(versions, func(v reservation.ImportedVersion) bool { return due[v.VersionID] == nil })
-	changes, unread := redis.OwnerChanges(ctx, versions)
+	changes, unread := r.source.Stocks.OwnerChanges(ctx, versions)
 	for i, v := range versions {
 		for _, s := range due[v.VersionID] {
 			// A bucket whose node is down fails in its own reads. The others are still compared, but nothing is taken over.

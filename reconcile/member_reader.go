@@ -80,11 +80,11 @@ func (r memberReader) read(ctx context.Context, queries []stockcount.MemberQuery
 }
 
 // views has read both sides when it returns, and then makes one view at a time. Redis is read first: PostgreSQL
-// decides, so its answer must be the newer one. results are nil, or those of [ScannedMembers].
+// decides, so its answer must be the newer one. results are nil, or those of [Members].ScannedStates.
 func (r memberReader) views(ctx context.Context, queries []stockcount.MemberQuery, results []string) iter.Seq2[int, view] {
 	var states []stockcount.MemberState
-	if source, ok := r.redis.(ScannedMembers); ok && results != nil {
-		states = source.ScannedStates(ctx, queries, results)
+	if results != nil {
+		states = r.redis.ScannedStates(ctx, queries, results)
 	} else {
 		states = r.redis.MemberStates(ctx, queries)
 	}

@@ -24,6 +24,11 @@ type Members interface {
 	IndexPages(ctx context.Context, index reservation.Index, requests []stockcount.PageRequest) []stockcount.PageReply
 	// Immortal lists each scope's keys that never expire, except those of its reservations.
 	Immortal(ctx context.Context, scopes []reservation.Scope) []stockcount.FieldsReply
+	// ScannedStates is MemberStates for a caller that has just read the results of the queries' requests.
+	// A result is read again if it is "", or if the hash names another request.
+	ScannedStates(ctx context.Context, queries []stockcount.MemberQuery, results []string) []stockcount.MemberState
+	// ShardSizesOfAll counts the results in each shard of each scope. A scope's are nil if any could not be counted.
+	ShardSizesOfAll(ctx context.Context, scopes []reservation.Scope) [][]int
 }
 
 // ShardRequest asks for a page of a request shard.
@@ -57,32 +62,12 @@ type ResultReply struct {
 
 // Claims is the PostgreSQL side of the set checks.
 type Claims interface {
-	// OrderPage returns up to limit reservation ids of a SKU's orders.
-	// They follow the id after, in the database's sort order. A shorter page is the last one.
-	OrderPage(ctx context.Context, activityID, skuID, after string, limit int) ([]string, error)
+	// OrderRows returns up to limit rows of a SKU's orders, of which an order may have several. They follow the
+	// reservation id after, in the database's sort order. A shorter page is the last one.
+	OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]stockcount.Order, error)
 	// Records reads claim and orders of each reservation in one statement. Ids
 	// with neither are absent from the map.
 	Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-}
-
-// OrderRows is an optional part of [Claims]. It saves a deep pass from reading each record twice.
-type OrderRows interface {
-	// OrderRows is OrderPage with each row's request, user, version and bucket. The limit counts rows, and an
-	// order may have several.
-	OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]stockcount.Order, error)
-}
-
-// ShardSizes is an optional part of [Members]. It saves a walk over a small scope from scanning empty shards.
-type ShardSizes interface {
-	// ShardSizes counts the results in each request shard of a scope. It is nil if any shard could not be counted.
-	ShardSizes(ctx context.Context, scope reservation.Scope) []int
-}
-
-// ScannedMembers is an optional part of [Members]. It saves a deep pass from reading each request result twice.
-type ScannedMembers interface {
-	// ScannedStates is MemberStates for a caller that has just read the results of the queries' requests.
-	// A result is read again if it is "", or if the hash names another request.
-	ScannedStates(ctx context.Context, queries []stockcount.MemberQuery, results []string) []stockcount.MemberState
 }
 
 // Mender changes Redis. Each script is idempotent and checks its precondition itself. Each reply has its own
@@ -101,9 +86,11 @@ type Mender interface {
 
 // Guard says what may be changed now.
 type Guard interface {
-	// MayMoveStock is an error while nothing may be released: the order trigger
+	// MayMoveStock is an error while nothing may be released in these scopes: the order trigger
 	// is not in place, or PostgreSQL is not the one it was.
-	MayMoveStock(ctx context.Context) error
+	MayMoveStock(ctx context.Context, scopes []reservation.Scope) error
+	// MayRelease is an error during a halt that stops releases, but no other move of stock.
+	MayRelease(ctx context.Context) error
 	// MayChange is an error while the mode is observe: it may be switched while a
 	// run goes on, and is asked before every page.
 	MayChange(ctx context.Context) error
@@ -111,39 +98,20 @@ type Guard interface {
 	HeldScopes(ctx context.Context) ([]reservation.Scope, error)
 	// Refence claims RELEASED reservations as FENCED again.
 	Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error)
-	// AfterRelease reports whether a task order_after_release may cover the reservation.
-	// Its request result proves no deduction then.
-	AfterRelease(ctx context.Context, ref reservation.Ref) (bool, error)
-}
-
-// ScopedGuard is a [Guard] that can answer for some scopes only, so that an unreachable scope holds up no
-// other.
-type ScopedGuard interface {
-	MayMoveStockIn(ctx context.Context, scopes []reservation.Scope) error
-}
-
-// ReleaseGuard is a [Guard] that knows of halts which stop releases, but no other move of stock.
-type ReleaseGuard interface {
-	// MayRelease is an error during such a halt.
-	MayRelease(ctx context.Context) error
-}
-
-// DeficitRecorder is a [Guard] that records the orders for which no unit is left, so that they get the next ones
-// that come free. With another Guard they are tried again in every pass.
-type DeficitRecorder interface {
+	// AfterRelease tells which reservations of a bucket a task order_after_release may cover.
+	// Their request results prove no deduction.
+	AfterRelease(ctx context.Context, scope reservation.Scope) (concerns func(id string) bool, _ error)
+	// RecreatedOrders returns the reservations whose lost order was recreated by an approved resend.
+	RecreatedOrders(ctx context.Context, v reservation.VersionID) (map[string]bool, error)
+	// NoteOrdersWithoutUnit records the orders for which no unit is left, so that they get the next ones that come free.
 	NoteOrdersWithoutUnit(ctx context.Context, refs []reservation.Ref, actor string) error
-}
-
-// ClaimCorrector is a [Guard] that can correct the order numbers in claims.
-// With another Guard only the hashes are corrected.
-type ClaimCorrector interface {
+	// NoteLatePayments records that orders which were paid after their unit had been resold have just begun to wait for a unit.
+	NoteLatePayments(ctx context.Context, refs []reservation.Ref, actor string) error
+	// RecentLatePayments lists the recorded orders that are not overdue yet.
+	RecentLatePayments(ctx context.Context) ([]reservation.Ref, error)
 	// CorrectOrderNumbers gives each claim the one number that the view shows
 	// under its reservation. It returns the ids whose claims it changed.
 	CorrectOrderNumbers(ctx context.Context, reservationIDs []string) ([]string, error)
-}
-
-// NumberGuard is a [Guard] that notices a view whose order numbers are not those that the consumers tell Redis.
-type NumberGuard interface {
 	// NumbersMostlyDiffer reports whether most of a sample of the version's orders have another number than Redis has.
 	// No repair then overwrites a number, unless [Options.Checks] names order_renumbered.
 	NumbersMostlyDiffer(ctx context.Context, v reservation.VersionID) (bool, error)

@@ -10,14 +10,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// LatePayments is a [Guard] that tracks orders which were paid after their unit had been resold.
-type LatePayments interface {
-	// NoteLatePayments records that the orders have just begun to wait for a unit.
-	NoteLatePayments(ctx context.Context, refs []reservation.Ref, actor string) error
-	// RecentLatePayments lists the recorded orders that are not overdue yet.
-	RecentLatePayments(ctx context.Context) ([]reservation.Ref, error)
-}
-
 // paidLate reports whether the reservation's unit was returned, and its order is active again.
 func (v view) paidLate() bool {
 	return v.evidence.State == reservation.OrderExists && v.evidence.Active && stockcount.UnitWasReturned(v.state)
@@ -35,8 +27,8 @@ func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation
 	}
 
 	late := map[Scope]lateOrders{}
-	if payments, can := r.Guard.(LatePayments); can && o.AwaitLatePayments {
-		late = last.recheckLatePayments(ctx, payments, noted)
+	if r.Guard != nil && o.AwaitLatePayments {
+		late = last.recheckLatePayments(ctx, r.Guard, noted)
 	}
 	drifting := map[Scope]*Finding{}
 	for i, f := range report.Findings {
@@ -71,8 +63,8 @@ type lateOrders struct {
 
 // recheckLatePayments drops the findings of orders that have got their unit since, and marks those that have just
 // begun to wait as work in progress.
-func (c reconciliation) recheckLatePayments(ctx context.Context, payments LatePayments, noted map[findingKey]stockcount.MemberQuery) map[Scope]lateOrders {
-	refs, err := payments.RecentLatePayments(ctx)
+func (c reconciliation) recheckLatePayments(ctx context.Context, guard Guard, noted map[findingKey]stockcount.MemberQuery) map[Scope]lateOrders {
+	refs, err := guard.RecentLatePayments(ctx)
 	if err != nil {
 		return nil // the findings stand
 	}

@@ -26,6 +26,8 @@ type Reconciler struct {
 	Mender Mender
 	Guard  Guard
 	Trail  Trail
+	// Reapplier is for repairs too; without it a lost change is only reported.
+	Reapplier Reapplier
 	// Nodes and Server are for the check environment; without them it is not made.
 	Nodes  Nodes
 	Server Server
@@ -76,8 +78,7 @@ type Options struct {
 	// Checkpoints do not record it.
 	Only func(reservation.Scope) bool
 
-	// AwaitLatePayments reports a late payment that has just begun to wait for a unit with severity info. It needs a
-	// Guard that is a [LatePayments].
+	// AwaitLatePayments reports a late payment that has just begun to wait for a unit with severity info. It needs a Guard.
 	AwaitLatePayments bool
 
 	// Recheck are scopes whose members a quick run compares even without drift, unless they are large.
@@ -159,7 +160,7 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 	}
 	p := &repairer{
 		members: found.members, queries: found.queries, report: found.report, options: *o.Repair, batch: o.Batch,
-		mender: r.Mender, reapplier: reapplierOf(r.Mender), mover: r.Mover, books: r.Transfers, guard: r.Guard, trail: r.Trail, deficit: map[reservation.Ref]bool{},
+		mender: r.Mender, reapplier: r.Reapplier, mover: r.Mover, books: r.Transfers, guard: r.Guard, trail: r.Trail, deficit: map[reservation.Ref]bool{},
 		counter: r.counter(), stillCounted: map[reservation.Ref]bool{}, recreated: map[reservation.VersionID]map[string]bool{},
 		keptNumbers: map[reservation.VersionID]bool{}, renumberAll: slices.Contains(o.Checks, CheckOrderRenumbered),
 	}

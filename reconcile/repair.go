@@ -8,7 +8,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/transfer"
-	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -50,7 +49,7 @@ type repairer struct {
 	members      memberReader
 	queries      map[findingKey]stockcount.MemberQuery
 	mender       Mender
-	reapplier    worker.Reapplier // nil if the mender is none
+	reapplier    Reapplier // nil if the mender is none
 	mover        Mover
 	books        *transfer.Reader
 	batch        int
@@ -187,11 +186,10 @@ func (p *repairer) plan(ctx context.Context) [][]*item {
 	return planned
 }
 
-// keepsNumbers reports whether the order numbers that Redis has of a version must stay: see [NumberGuard].
+// keepsNumbers reports whether the order numbers that Redis has of a version must stay: see [Guard].NumbersMostlyDiffer.
 func (p *repairer) keepsNumbers(ctx context.Context, v reservation.VersionID) bool {
-	guard, can := p.guard.(NumberGuard)
-	if _, asked := p.keptNumbers[v]; can && !asked && !p.renumberAll {
-		differ, err := guard.NumbersMostlyDiffer(ctx, v)
+	if _, asked := p.keptNumbers[v]; !asked && !p.renumberAll {
+		differ, err := p.guard.NumbersMostlyDiffer(ctx, v)
 		p.keptNumbers[v] = differ || err != nil
 	}
 	return p.keptNumbers[v]
@@ -200,9 +198,8 @@ func (p *repairer) keepsNumbers(ctx context.Context, v reservation.VersionID) bo
 // wasRecreated reports whether the order number in Redis is known to be that of a lost order.
 func (p *repairer) wasRecreated(ctx context.Context, ref reservation.Ref) bool {
 	v := ref.Scope.VersionID()
-	guard, can := p.guard.(worker.RecoveryGuard)
-	if _, asked := p.recreated[v]; can && !asked {
-		p.recreated[v], _ = guard.RecreatedOrders(ctx, v) // after an error the finding stands
+	if _, asked := p.recreated[v]; !asked {
+		p.recreated[v], _ = p.guard.RecreatedOrders(ctx, v) // after an error the finding stands
 	}
 	return p.recreated[v][ref.ID]
 }

@@ -79,17 +79,16 @@ func (p *repairer) failAsDeficits(ctx context.Context, items []*item) {
 // noteDeficits has the orders that found no unit come first when one is freed. It returns what they can expect.
 func (p *repairer) noteDeficits(ctx context.Context, refs []reservation.Ref) string {
 	const again = "it is tried again in every pass"
-	notes, can := p.guard.(DeficitRecorder)
-	if !can || len(refs) == 0 {
+	if len(refs) == 0 {
 		return again
 	}
 	late := slices.DeleteFunc(slices.Clone(refs), func(ref reservation.Ref) bool { return !p.paidLate[ref] })
-	if payments, can := p.guard.(LatePayments); can && len(late) > 0 {
-		if err := payments.NoteLatePayments(ctx, late, p.options.Actor); err != nil {
+	if len(late) > 0 {
+		if err := p.guard.NoteLatePayments(ctx, late, p.options.Actor); err != nil {
 			return again + "; " + err.Error()
 		}
 	}
-	if err := notes.NoteOrdersWithoutUnit(ctx, refs, p.options.Actor); err != nil {
+	if err := p.guard.NoteOrdersWithoutUnit(ctx, refs, p.options.Actor); err != nil {
 		return again + "; " + err.Error()
 	}
 	return "it gets the next one that comes free"

@@ -9,11 +9,14 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 type haltedGuard struct{ reconcile.Guard }
 
-func (haltedGuard) MayMoveStock(context.Context) error { return errors.New("halted") }
+func (haltedGuard) MayMoveStock(context.Context, []reservation.Scope) error {
+	return errors.New("halted")
+}
 
 func (s *sale) auditRows(t *testing.T) (rows int) {
 	t.Helper()

@@ -2,7 +2,6 @@ package reconcile
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -77,10 +76,6 @@ func (p *repairer) carryOut(ctx context.Context, items []*item) {
 }
 
 func (p *repairer) mayMoveStock(ctx context.Context, items []*item) error {
-	scoped, ok := p.guard.(ScopedGuard)
-	if !ok {
-		return p.guard.MayMoveStock(ctx)
-	}
 	var scopes []reservation.Scope
 	seen := map[reservation.Scope]bool{}
 	for _, i := range items {
@@ -88,15 +83,13 @@ func (p *repairer) mayMoveStock(ctx context.Context, items []*item) error {
 			seen[scope], scopes = true, append(scopes, scope)
 		}
 	}
-	return scoped.MayMoveStockIn(ctx, scopes)
+	return p.guard.MayMoveStock(ctx, scopes)
 }
 
-// mayRelease also asks a guard that knows of halts for releases alone.
+// mayRelease also heeds the halts that stop only releases.
 func (p *repairer) mayRelease(ctx context.Context, items []*item) error {
-	if guard, ok := p.guard.(ReleaseGuard); ok {
-		if err := guard.MayRelease(ctx); err != nil {
-			return err
-		}
+	if err := p.guard.MayRelease(ctx); err != nil {
+		return err
 	}
 	return p.mayMoveStock(ctx, items)
 }
@@ -219,16 +212,12 @@ func (p *repairer) restore(ctx context.Context, items []*item) {
 	p.failAsDeficits(ctx, deficits)
 }
 
-// afterRelease returns the guard's AfterRelease for one page of restores, with one query per bucket if possible.
+// afterRelease returns the guard's AfterRelease for one page of restores, with one query per bucket.
 func (p *repairer) afterRelease(ctx context.Context) func(reservation.Ref) (bool, error) {
-	guard, can := p.guard.(worker.RecoveryGuard)
-	if !can {
-		return func(ref reservation.Ref) (bool, error) { return p.guard.AfterRelease(ctx, ref) }
-	}
 	byBucket := map[reservation.Scope]func(id string) bool{}
 	return func(ref reservation.Ref) (bool, error) {
 		if byBucket[ref.Scope] == nil {
-			concerns, err := guard.AfterReleaseIn(ctx, ref.Scope)
+			concerns, err := p.guard.AfterRelease(ctx, ref.Scope)
 			if err != nil {
 				return false, err
 			}
@@ -332,11 +321,7 @@ func (p *repairer) correctClaims(ctx context.Context, items []*item) (corrected 
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	corrector, can := p.guard.(ClaimCorrector)
-	if !can {
-		return nil, errors.New("this program cannot correct claims: run SELECT seckill.correct_order_numbers(ARRAY['<reservation id>'])")
-	}
-	return corrector.CorrectOrderNumbers(ctx, ids)
+	return p.guard.CorrectOrderNumbers(ctx, ids)
 }
 
 // values returns the fields that repairs change.

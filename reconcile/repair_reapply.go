@@ -2,17 +2,25 @@ package reconcile
 
 import (
 	"context"
+	"time"
 
-	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
-func reapplierOf(m Mender) worker.Reapplier {
-	reapplier, _ := m.(worker.Reapplier)
-	return reapplier
+// Reapplier repeats a pause, close or reschedule that Redis has lost. Both methods return
+// one error or nil per finding. began is the start of the run, whose findings say nothing about a later change.
+type Reapplier interface {
+	MayReapply(ctx context.Context, findings []MetaFinding, began time.Time) []error
+	Reapply(ctx context.Context, findings []MetaFinding, began time.Time) []error
 }
 
-// lostChange reports whether Redis may have lost a change that a [worker.Reapplier] can repeat. Such a finding is still a
+// MetaFinding says that Redis and the registry disagree on a bucket's state, or on the times of its version.
+type MetaFinding struct {
+	Scope   reservation.Scope
+	OfTimes bool
+}
+
+// lostChange reports whether Redis may have lost a change that a [Reapplier] can repeat. Such a finding is still a
 // manual one, so that it opens a task unless it is repaired.
 func lostChange(f Finding) bool {
 	return f.Check == CheckStateRegressed || f.Check == CheckTimesChanged && f.cause == reservation.CauseRescheduleUndone
@@ -56,10 +64,10 @@ func (p *repairer) reapply(ctx context.Context, items []*item) {
 	})
 }
 
-func metaFindings(items []*item) []worker.MetaFinding {
-	findings := make([]worker.MetaFinding, len(items))
+func metaFindings(items []*item) []MetaFinding {
+	findings := make([]MetaFinding, len(items))
 	for i, it := range items {
-		findings[i] = worker.MetaFinding{Scope: it.finding.Scope.Reservation(), OfTimes: it.finding.Check == CheckTimesChanged}
+		findings[i] = MetaFinding{Scope: it.finding.Scope.Reservation(), OfTimes: it.finding.Check == CheckTimesChanged}
 	}
 	return findings
 }

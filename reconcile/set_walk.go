@@ -293,7 +293,7 @@ func (p *groupPass) unnamed(ctx context.Context, queries []stockcount.MemberQuer
 	return rest
 }
 
-// check reads members on both sides and notes what contradicts. results are nil, or those of [ScannedMembers].
+// check reads members on both sides and notes what contradicts. results are nil, or those of [Members].ScannedStates.
 func (p *setPass) check(ctx context.Context, queries []stockcount.MemberQuery, results []string) error {
 	for page := range slices.Chunk(queries, p.options.Batch) {
 		if p.throttle(ctx, len(page)); cancelled(ctx) {

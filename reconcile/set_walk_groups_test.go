@@ -56,9 +56,6 @@ func (p *poisoned) OrderRowsOfAll(ctx context.Context, requests []stockcount.Ord
 	return p.Store.OrderRowsOfAll(ctx, requests)
 }
 
-// rowSource can be embedded without hiding the method of the same name.
-type rowSource = reconcile.OrderRows
-
 // outcome is all that a report says about its scopes, one line for each thing.
 func outcome(r *reconcile.Report) (lines []string) {
 	for _, f := range r.Findings {
@@ -133,13 +130,7 @@ func TestMembersShowTheSameTogetherAndAlone(t *testing.T) {
 		alone = append(alone, lines...)
 	}
 	slices.Sort(alone)
-	plain := func(r *reconcile.Reconciler) {
-		r.Members = struct{ reconcile.Members }{r.Members}
-		r.Claims = struct {
-			reconcile.Claims
-			rowSource
-		}{claims, claims}
-	}
+	plain := func(r *reconcile.Reconciler) { r.Claims = struct{ reconcile.Claims }{claims} }
 	for _, c := range []struct {
 		batch   int
 		sources func(*reconcile.Reconciler)

@@ -142,10 +142,7 @@ func (p *setPass) anyFailed(scopes []Scope) bool {
 // orderPage is a page of a SKU's orders, or why it could not be read.
 type orderPage struct {
 	walk *skuWalk
-
-	// A source that implements [OrderRows] fills rows. Any other provides only the reservation ids.
 	rows []stockcount.Order
-	ids  []string
 
 	lastID string // the next page begins after this reservation id
 	final  bool   // no page follows
@@ -154,16 +151,12 @@ type orderPage struct {
 
 // withCursor sets lastID and final, given the request for which the page was read. A page that is not full is the final one.
 func (page orderPage) withCursor(r stockcount.OrderPageRequest) orderPage {
-	switch {
-	case len(page.rows) > 0:
+	page.lastID = r.After
+	if len(page.rows) > 0 {
 		page.lastID = page.rows[len(page.rows)-1].ReservationID
-	case len(page.ids) > 0:
-		page.lastID = page.ids[len(page.ids)-1]
-	default:
-		page.lastID = r.After
 	}
 
-	page.final = len(page.rows)+len(page.ids) < r.Limit
+	page.final = len(page.rows) < r.Limit
 
 	return page
 }
@@ -221,18 +214,12 @@ func (p *setPass) orderPages(ctx context.Context, w *skuWalk, after string) iter
 }
 
 func (p *setPass) orderPage(ctx context.Context, w *skuWalk, r stockcount.OrderPageRequest) orderPage {
-	page := orderPage{walk: w}
-	if source, ok := p.source.Claims.(OrderRows); ok {
-		page.rows, page.err = source.OrderRows(ctx, r.ActivityID, r.SKUID, r.After, r.Limit)
-	} else {
-		page.ids, page.err = p.source.Claims.OrderPage(ctx, r.ActivityID, r.SKUID, r.After, r.Limit)
+	rows, err := p.source.Claims.OrderRows(ctx, r.ActivityID, r.SKUID, r.After, r.Limit)
+	if err != nil {
+		return orderPage{walk: w, err: err}
 	}
 
-	if page.err != nil {
-		return orderPage{walk: w, err: page.err}
-	}
-
-	return page.withCursor(r)
+	return orderPage{walk: w, rows: rows}.withCursor(r)
 }
 
 // idsToCompare returns, by SKU, the sorted ids of the pages' reservations that may need a full comparison. It leaves out those
@@ -243,7 +230,6 @@ func (p *groupPass) idsToCompare(ctx context.Context, pages []orderPage) map[sku
 
 	for _, page := range pages {
 		name := nameOf(page.walk.SKU)
-		ids[name] = slices.Clone(page.ids)
 		skippable = slices.Grow(skippable, len(page.rows))
 
 		for _, o := range page.rows {

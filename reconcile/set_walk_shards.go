@@ -65,15 +65,8 @@ func (p *groupPass) shardStep(ctx context.Context, scopes []reservation.Scope) f
 // shardSizes counts the results in each request shard. A scope has none if they cannot be counted.
 func (p *setPass) shardSizes(ctx context.Context, scopes []reservation.Scope) map[reservation.Scope][]int {
 	sizes := map[reservation.Scope][]int{}
-	switch source := p.source.Members.(type) {
-	case stockcount.ShardCounter:
-		for i, own := range source.ShardSizesOfAll(ctx, scopes) {
-			sizes[scopes[i]] = own
-		}
-	case ShardSizes:
-		for _, s := range scopes {
-			sizes[s] = source.ShardSizes(ctx, s)
-		}
+	for i, own := range p.source.Members.ShardSizesOfAll(ctx, scopes) {
+		sizes[scopes[i]] = own
 	}
 	return sizes
 }

@@ -48,9 +48,9 @@ type countedIn struct {
 	mall *mall
 }
 
-func (c *countedIn) Count(context.Context, string, string, []int64) ([]stockcount.OrderCount, error) {
-	c.mall.counted++
-	return nil, nil
+func (c *countedIn) CountEach(_ context.Context, of []stockcount.OrderWalk) ([][]stockcount.OrderCount, error) {
+	c.mall.counted += len(of)
+	return make([][]stockcount.OrderCount, len(of)), nil
 }
 
 func (m *mall) leakIn(i int) {

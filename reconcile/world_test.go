@@ -190,6 +190,22 @@ func (w *world) Unregistered(_ context.Context, skus []stockcount.SKU) []stockco
 	return replies
 }
 
+func (w *world) OtherVersions(ctx context.Context, skus []stockcount.SKU) ([][]stockcount.Version, []error) {
+	versions := make([][]stockcount.Version, len(skus))
+	errs := make([]error, len(skus))
+	for i, reply := range w.Unregistered(ctx, skus) {
+		for _, s := range reply.Scopes {
+			versions[i] = append(versions[i], stockcount.Version{Number: s.Version, Count: 1, Buckets: []reservation.Bucket{{}}})
+		}
+		errs[i] = reply.Err
+	}
+	return versions, errs
+}
+
+func (*world) OwnerChanges(_ context.Context, versions []reservation.ImportedVersion) ([]reservation.OwnerChange, []error) {
+	return make([]reservation.OwnerChange, len(versions)), make([]error, len(versions))
+}
+
 func (w *world) Held(_ context.Context, refs []reservation.Ref) []stockcount.HeldReply {
 	w.traffic()
 	replies := make([]stockcount.HeldReply, len(refs))
@@ -235,7 +251,47 @@ func (f *frozenWorld) Fix(context.Context) error {
 	return f.w.gone
 }
 
-func (f *frozenWorld) Count(_ context.Context, _, _ string, versions []int64) ([]stockcount.OrderCount, error) {
+// eachOf answers for one walk after the other.
+func eachOf[T any](walks []stockcount.OrderWalk, read func(stockcount.OrderWalk) ([]T, error)) (all [][]T, err error) {
+	all = make([][]T, len(walks))
+	for i, w := range walks {
+		if all[i], err = read(w); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+func (f *frozenWorld) CountEach(_ context.Context, of []stockcount.OrderWalk) ([][]stockcount.OrderCount, error) {
+	return eachOf(of, func(w stockcount.OrderWalk) ([]stockcount.OrderCount, error) { return f.count(w.Versions) })
+}
+
+func (f *frozenWorld) ListEach(ctx context.Context, walks []stockcount.OrderWalk) ([][]stockcount.Order, error) {
+	return eachOf(walks, func(w stockcount.OrderWalk) (orders []stockcount.Order, err error) {
+		err = f.Walk(ctx, w, func(page []stockcount.Order) error {
+			orders = append(orders, page...)
+			return nil
+		})
+		return orders, err
+	})
+}
+
+func (f *frozenWorld) SoldEach(ctx context.Context, of []stockcount.OrderWalk) ([][]stockcount.SoldCounter, error) {
+	return eachOf(of, func(w stockcount.OrderWalk) ([]stockcount.SoldCounter, error) {
+		counters, applies, err := f.Sold(ctx, w.ActivityID, w.SKUID)
+		if !applies {
+			return nil, err
+		}
+		return counters, err
+	})
+}
+
+// Records has none: nothing is accepted in this world.
+func (f *frozenWorld) Records(context.Context, []string) (map[string]reservation.Record, error) {
+	return nil, f.w.gone
+}
+
+func (f *frozenWorld) count(versions []int64) ([]stockcount.OrderCount, error) {
 	f.w.traffic()
 	counts := map[[2]int64]stockcount.OrderCount{}
 	for _, o := range f.orders {

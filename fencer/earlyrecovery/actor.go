@@ -23,6 +23,8 @@ type Sender interface {
 	SendEarly(ctx context.Context, cases []worker.Case, tally *worker.Tally)
 	// Refusals is how often a broker has refused this message.
 	Refusals(id string) int64
+	// EarlySendBlocked reports whether no broker took the early resend of this message.
+	EarlySendBlocked(id string) bool
 }
 
 // actor reads, decides and acts for a feed. It has no memory, so the feeds may use it concurrently.

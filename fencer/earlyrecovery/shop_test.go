@@ -288,3 +288,5 @@ func (s *shop) SendEarly(_ context.Context, cases []worker.Case, _ *worker.Tally
 func (*shop) Hold(_ context.Context, cases []worker.Case, _ *worker.Tally) (free, held []worker.Case) {
 	return cases, nil
 }
+
+func (*shop) EarlySendBlocked(string) bool { return false }

@@ -10,11 +10,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// BlockedSends is an optional part of a [Sender]. Without it, a message that no broker took waits for the expiry.
-type BlockedSends interface {
-	EarlySendBlocked(id string) bool
-}
-
 // Walk reads all undecided reservations, expired or not. It feeds them to the actor, and finds out what their buyers
 // wait for. The only task that it stores is order_missing. Passes must not overlap.
 type Walk struct {
@@ -166,10 +161,8 @@ func (r *round) counted(pages []reservation.Page) []reservation.Input {
 
 	// Only the walk repeats a send that no broker took. Each attempt counts towards the alert SeckillLostMessages,
 	// which retries every second would trigger.
-	if sends, ok := r.Sender.(BlockedSends); ok {
-		for i := range inputs {
-			inputs[i].EarlySendBlocked = sends.EarlySendBlocked(inputs[i].Member.ID)
-		}
+	for i := range inputs {
+		inputs[i].EarlySendBlocked = r.Sender.EarlySendBlocked(inputs[i].Member.ID)
 	}
 
 	return inputs

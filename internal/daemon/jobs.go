@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon/monitor"
 	"github.com/seckill/reconciler/internal/daemon/purge"
@@ -23,13 +22,9 @@ import (
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
-	"github.com/seckill/reconciler/scanner"
 )
 
-var (
-	_ schedule.Skipping          = (*worker.SkippedError)(nil)
-	_ earlyrecovery.BlockedSends = (*scanner.Dispatcher)(nil)
-)
+var _ schedule.Skipping = (*worker.SkippedError)(nil)
 
 // The names of the jobs.
 const (

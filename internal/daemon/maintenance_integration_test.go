@@ -37,7 +37,7 @@ func TestAChangedPostgresNotifiesIfDataIsLostOrTheHaltLasts(t *testing.T) {
 			for _, change := range c.changes {
 				s.exec(change)
 			}
-			if d.Gate().ReadyIn(t.Context(), []reservation.Scope{s.scope}) == nil {
+			if d.Gate().Ready(t.Context(), []reservation.Scope{s.scope}) == nil {
 				t.Fatal("releases are not halted")
 			}
 			want := func(notifies bool) {

@@ -73,7 +73,7 @@ func TestABucketWithoutAnAuthorityRecordIsFencedAgainIfItHasReleased(t *testing.
 	s.redis.Del(t.Context(), s.scope.PostgresKey())
 	byHand := s.inNewDatabase()
 	d := byHand.open()
-	if err := d.Services.Guard.MayMoveStock(t.Context()); err != nil {
+	if err := d.Services.Guard.MayMoveStock(t.Context(), []reservation.Scope{s.scope}); err != nil {
 		t.Error(err)
 	}
 	if err := byHand.order(released); !fencedOff(err) {

@@ -107,7 +107,7 @@ func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 
 	sold := moved.expired("RELEASE_PENDING")
 	moved.mustOrder(sold)
-	if err := servicetest.New(t, oldPod.Redis, old.operator()).Guard.MayMoveStock(t.Context()); !errors.Is(err, pgauthority.ErrOtherServer) {
+	if err := servicetest.New(t, oldPod.Redis, old.operator()).Guard.MayMoveStock(t.Context(), []reservation.Scope{moved.scope}); !errors.Is(err, pgauthority.ErrOtherServer) {
 		t.Errorf("a repair from a shell with the old URL: %v", err)
 	}
 	old.decidesNothing(oldPod, sold)

@@ -17,15 +17,9 @@ const NotRefenced = "not_refenced"
 // DoneRefenced counts reservations whose fence is in force again.
 const DoneRefenced = "refenced"
 
-// Released finds a scope's RELEASED reservations. If it skips damaged keys, it returns a
-// *[worker.UnreadableError].
+// Released finds a scope's RELEASED reservations, and tells whether it found them all. If it skips damaged keys, it
+// returns a *[worker.UnreadableError], and the account covers the readable ones.
 type Released interface {
-	EachReleased(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
-}
-
-// ReleaseAccounts is a [Released] that can tell whether it found them all. With a *[worker.UnreadableError],
-// the account covers the readable keys.
-type ReleaseAccounts interface {
 	AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
 }
 
@@ -77,11 +71,7 @@ func (f Fences) refence(ctx context.Context, scope reservation.Scope, tally *wor
 		}
 		return cmp.Or(err, readErr)
 	}
-	accounts, ok := f.Released.(ReleaseAccounts)
-	if !ok {
-		return f.Released.EachReleased(ctx, scope, fenceReleased)
-	}
-	account, readErr := accounts.AccountForReleases(ctx, scope, fenceReleased)
+	account, readErr := f.Released.AccountForReleases(ctx, scope, fenceReleased)
 	if _, partly := errors.AsType[*worker.UnreadableError](readErr); readErr != nil && !partly {
 		return readErr
 	}

@@ -23,16 +23,7 @@ func (c Claims) Records(ctx context.Context, ids []string) (map[string]reservati
 }
 
 // ReadyToRelease is part of [compensator.ClaimStore].
-func (c Claims) ReadyToRelease(ctx context.Context) error {
-	scopes, err := c.Store.LiveScopes(ctx)
-	if err != nil {
-		return err
-	}
-	return c.ReadyToReleaseIn(ctx, scopes)
-}
-
-// ReadyToReleaseIn is part of [compensator.ScopedClaimStore].
-func (c Claims) ReadyToReleaseIn(ctx context.Context, scopes []reservation.Scope) error {
+func (c Claims) ReadyToRelease(ctx context.Context, scopes []reservation.Scope) error {
 	return notReady(c.scopes.guard.MayMoveStock(ctx, scopes))
 }
 
@@ -47,7 +38,7 @@ func (c Claims) Fence(ctx context.Context, reason string, requests []reservation
 	return results, notReady(err)
 }
 
-// RecordRejections is part of [compensator.RejectionStore].
+// RecordRejections is part of [compensator.ClaimStore].
 func (c Claims) RecordRejections(ctx context.Context, ids []string, window time.Duration) error {
 	return c.Store.RecordRejections(ctx, ids, window)
 }

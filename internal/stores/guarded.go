@@ -33,41 +33,32 @@ func (g RepairGuard) Refence(ctx context.Context, requests []reservation.FenceRe
 	return g.Store.Refence(ctx, requests)
 }
 
-// NoteOrdersWithoutUnit is part of [reconcile.DeficitRecorder].
+// NoteOrdersWithoutUnit is part of [reconcile.Guard].
 func (g RepairGuard) NoteOrdersWithoutUnit(ctx context.Context, refs []reservation.Ref, actor string) error {
 	return g.Store.NoteOrdersWithoutUnit(ctx, refs, actor)
 }
 
-// NoteLatePayments is part of [reconcile.LatePayments].
+// NoteLatePayments is part of [reconcile.Guard].
 func (g RepairGuard) NoteLatePayments(ctx context.Context, refs []reservation.Ref, actor string) error {
 	return g.Store.NoteLatePayments(ctx, refs, actor)
 }
 
-// RecentLatePayments is part of [reconcile.LatePayments].
+// RecentLatePayments is part of [reconcile.Guard].
 func (g RepairGuard) RecentLatePayments(ctx context.Context) ([]reservation.Ref, error) {
 	return g.Store.RecentLatePayments(ctx)
 }
 
-// CorrectOrderNumbers is part of [reconcile.ClaimCorrector].
+// CorrectOrderNumbers is part of [reconcile.Guard].
 func (g RepairGuard) CorrectOrderNumbers(ctx context.Context, reservationIDs []string) ([]string, error) {
 	return g.Store.CorrectOrderNumbers(ctx, reservationIDs)
 }
 
 // MayMoveStock is part of [reconcile.Guard].
-func (g RepairGuard) MayMoveStock(ctx context.Context) error {
-	scopes, err := g.Store.LiveScopes(ctx)
-	if err != nil {
-		return err
-	}
-	return g.MayMoveStockIn(ctx, scopes)
-}
-
-// MayMoveStockIn is part of [reconcile.ScopedGuard].
-func (g RepairGuard) MayMoveStockIn(ctx context.Context, scopes []reservation.Scope) error {
+func (g RepairGuard) MayMoveStock(ctx context.Context, scopes []reservation.Scope) error {
 	return g.Authority.MayMoveStock(ctx, scopes)
 }
 
-// NumbersMostlyDiffer is part of [reconcile.NumberGuard].
+// NumbersMostlyDiffer is part of [reconcile.Guard].
 func (g RepairGuard) NumbersMostlyDiffer(ctx context.Context, v reservation.VersionID) (bool, error) {
 	numbers, err := (&sanitycheck.Checker{Redis: g.Witness, Postgres: g.Store}).Numbers(ctx, v)
 	return numbers.MostlyDiffer(), err
@@ -83,15 +74,9 @@ func (g RepairGuard) Decides(ctx context.Context, scopes []reservation.Scope) (u
 	return g.Authority.MayCompare(ctx, scopes)
 }
 
-// AfterRelease reports whether an unresolved task order_after_release names the
-// reservation, or names more than its sample shows.
-func (g RepairGuard) AfterRelease(ctx context.Context, ref reservation.Ref) (bool, error) {
-	concerns, err := g.AfterReleaseIn(ctx, ref.Scope)
-	return err == nil && concerns(ref.ID), err
-}
-
-// AfterReleaseIn is [RepairGuard.AfterRelease] for all reservations of a scope, from one reading.
-func (g RepairGuard) AfterReleaseIn(ctx context.Context, scope reservation.Scope) (concerns func(id string) bool, _ error) {
+// AfterRelease reports whether an unresolved task order_after_release names a reservation of the scope, or names more
+// than its sample shows.
+func (g RepairGuard) AfterRelease(ctx context.Context, scope reservation.Scope) (concerns func(id string) bool, _ error) {
 	tasks, err := g.Store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskOrderAfterRelease}, Scope: new(scope.Tag())})
 	if err != nil {
 		return nil, err
@@ -146,7 +131,7 @@ func (j CheckedJournal) NoteTransfers(ctx context.Context, changes []transfer.Ch
 	return j.Store.NoteTransfers(ctx, changes)
 }
 
-// BookWithdrawal is part of [transfer.SupplyJournal].
+// BookWithdrawal is part of [transfer.Journal].
 func (j CheckedJournal) BookWithdrawal(ctx context.Context, withdrawal transfer.Transfer, out int64) error {
 	return j.Store.BookWithdrawal(ctx, withdrawal, out)
 }

@@ -27,14 +27,6 @@ const (
 	Carried SupplyKind = "carried"
 )
 
-// SupplyJournal is a [Journal] that holds stock adjustments.
-type SupplyJournal interface {
-	// BookWithdrawal raises a withdrawal's Booked to out and lowers the shop's total, in one
-	// transaction. Units that the shop has sold by now, and all units of a cancelled row,
-	// go back to the bucket by a new row. Repeating it changes nothing.
-	BookWithdrawal(ctx context.Context, withdrawal Transfer, out int64) error
-}
-
 // IsSupply reports whether one side of the transfer is the [Shop].
 func (t Transfer) IsSupply() bool { return t.Donor == Shop || t.Receiver == Shop }
 
@@ -125,13 +117,8 @@ func (p Pair) explainAdjustment(s Step) string {
 
 // book runs the IN leg of the withdrawals whose units are out.
 func (r *cycle) book(ctx context.Context) {
-	journal, ok := r.worker.Journal.(SupplyJournal)
 	for _, p := range r.unbooked {
-		err := errors.ErrUnsupported
-		if ok {
-			err = journal.BookWithdrawal(ctx, p.Transfer, p.Out().Amount)
-		}
-		if err != nil {
+		if err := r.worker.Journal.BookWithdrawal(ctx, p.Transfer, p.Out().Amount); err != nil {
 			r.tally.Failed(fmt.Errorf("withdrawal %s: %w", p.Transfer.ID, err))
 			continue
 		}

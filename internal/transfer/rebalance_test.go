@@ -215,6 +215,8 @@ func (m many) CreateTransfers(ctx context.Context, transfers []transfer.Transfer
 
 func (m many) NoteTransfers(context.Context, []transfer.Change) error { return nil }
 
+func (m many) BookWithdrawal(context.Context, transfer.Transfer, int64) error { return nil }
+
 // The error names each unreadable bucket, whichever of its keys is broken. The other versions are still rebalanced.
 func TestRebalancerNamesWhatItCannotRead(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())

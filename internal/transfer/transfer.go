@@ -101,6 +101,10 @@ type Journal interface {
 	CreateTransfers(ctx context.Context, transfers []Transfer) error
 	// NoteTransfers applies each change whose row is still in state From.
 	NoteTransfers(ctx context.Context, changes []Change) error
+	// BookWithdrawal raises a withdrawal's Booked to out and lowers the shop's total, in one
+	// transaction. Units that the shop has sold by now, and all units of a cancelled row,
+	// go back to the bucket by a new row. Repeating it changes nothing.
+	BookWithdrawal(ctx context.Context, withdrawal Transfer, out int64) error
 }
 
 // Marker is a bucket's record of how many units a transfer has moved there.

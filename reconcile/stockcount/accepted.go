@@ -35,12 +35,6 @@ func (a Acceptance) Covers(record reservation.Record) bool {
 	return a.Facts == record.Digest()
 }
 
-// Records is an optional part of [Frozen]. Without it a count knows no accepted differences.
-type Records interface {
-	// Records reads claim and orders of each reservation. Ids with neither are absent from the map.
-	Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
-}
-
 // acceptedUnit is how a scope counts a reservation whose orders an operator has accepted as they are. Its orders no
 // longer say whether it holds a unit there: Redis does.
 type acceptedUnit struct {
@@ -50,18 +44,17 @@ type acceptedUnit struct {
 
 // noteAccepted finds the accepted reservations of the counted SKUs whose records are still the same.
 func (c *count) noteAccepted(ctx context.Context) error {
-	source, reads := c.orders.(Records)
 	var all []Acceptance
 	for _, k := range c.skus {
 		all = append(all, k.SKU.SKU.Accepted...)
 	}
-	all = slices.DeleteFunc(all, func(a Acceptance) bool { return !reads || reservation.ValidateID(a.Subject) != nil })
+	all = slices.DeleteFunc(all, func(a Acceptance) bool { return reservation.ValidateID(a.Subject) != nil })
 	for page := range slices.Chunk(all, c.batch()) {
 		ids := make([]string, len(page))
 		for i, a := range page {
 			ids[i] = a.Subject
 		}
-		records, err := source.Records(ctx, ids)
+		records, err := c.orders.Records(ctx, ids)
 		if err != nil {
 			return err
 		}

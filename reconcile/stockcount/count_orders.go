@@ -12,7 +12,7 @@ const pagesAtOnce = 10
 
 // countOrders counts O of every scope, and then reads the shop's counters.
 func (c *count) countOrders(ctx context.Context) error {
-	counts, err := together(c.orders).CountEach(ctx, walksOf(c.skus))
+	counts, err := c.orders.CountEach(ctx, walksOf(c.skus))
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (c *count) listOrders(ctx context.Context, skus []*skuCount) error {
 	if len(skus) == 0 {
 		return nil
 	}
-	orders, err := together(c.orders).ListEach(ctx, walksOf(skus))
+	orders, err := c.orders.ListEach(ctx, walksOf(skus))
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (c *count) listOrders(ctx context.Context, skus []*skuCount) error {
 // readSold reads the counters of the counted versions, in the snapshot of the count. Other versions
 // keep the counters that were read with their own orders.
 func (c *count) readSold(ctx context.Context, skus []*skuCount) error {
-	counters, err := together(c.orders).SoldEach(ctx, walksOf(skus))
+	counters, err := c.orders.SoldEach(ctx, walksOf(skus))
 	if err != nil {
 		return err
 	}

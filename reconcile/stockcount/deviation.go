@@ -144,14 +144,13 @@ func (c *Counter) compare(ctx context.Context, asks []Ask) error {
 
 // readRecords reads the claims and orders that were asked for along with the count.
 func (c *count) readRecords(ctx context.Context) error {
-	source, reads := c.orders.(Records)
 	for _, k := range c.skus {
-		if !reads || len(k.SKU.wanted) == 0 {
+		if len(k.SKU.wanted) == 0 {
 			continue
 		}
 		k.SKU.Records = map[string]reservation.Record{}
 		for page := range slices.Chunk(k.SKU.wanted, c.batch()) {
-			records, err := source.Records(ctx, page)
+			records, err := c.orders.Records(ctx, page)
 			if err != nil {
 				return err
 			}

@@ -81,6 +81,10 @@ type Stocks interface {
 	// Held says which reservations have a hash, and which still hold a unit as
 	// far as Redis knows.
 	Held(ctx context.Context, refs []reservation.Ref) []HeldReply
+	// OtherVersions is Unregistered with each version's buckets and start.
+	OtherVersions(ctx context.Context, skus []SKU) ([][]Version, []error)
+	// OwnerChanges tells what the shop's own tool has changed in imported versions.
+	OwnerChanges(ctx context.Context, versions []reservation.ImportedVersion) ([]reservation.OwnerChange, []error)
 }
 
 // Stock is a scope's numbers at one instant. A missing number is Missing.
@@ -160,35 +164,31 @@ type LayoutClearer interface {
 type Frozen interface {
 	// Fix chooses the instant, and reads nothing else.
 	Fix(ctx context.Context) error
-	// Count groups a SKU's orders by version and bucket, -1 for none. In all methods the claim's version stands
-	// in for a missing one. A non-nil versions limits the count to these and to orders without a version.
-	Count(ctx context.Context, activityID, skuID string, versions []int64) ([]OrderCount, error)
+	// CountEach groups the orders of each walk's SKU by version and bucket, -1 for none, in one round trip. In all
+	// methods the claim's version stands in for a missing one.
+	CountEach(ctx context.Context, of []OrderWalk) ([][]OrderCount, error)
 	// Match finds the orders of reservations, of whatever scope.
 	Match(ctx context.Context, reservationIDs []string) ([]Order, error)
 	// Walk gives pages of a SKU's orders that are not active and, if asked, of
 	// those that name no bucket or no version too.
 	Walk(ctx context.Context, w OrderWalk, page func([]Order) error) error
+	// ListEach returns in one round trip all that Walk would give, for walks that are known to be short.
+	ListEach(ctx context.Context, walks []OrderWalk) ([][]Order, error)
 	// Sold reads the counters of the SKU's sold units; applies is false without stock_evidence.
 	Sold(ctx context.Context, activityID, skuID string) (counters []SoldCounter, applies bool, err error)
+	// SoldEach is Sold for the SKU of each walk, in one round trip. Without stock_evidence none has counters.
+	SoldEach(ctx context.Context, of []OrderWalk) ([][]SoldCounter, error)
+	// Records reads claim and orders of each reservation. Ids with neither are absent from the map.
+	Records(ctx context.Context, ids []string) (map[string]reservation.Record, error)
 	// Close ends the view.
 	Close()
-}
-
-// Together is an optional part of [Frozen]. Each method answers for many SKUs in one round trip.
-type Together interface {
-	// CountEach is Count for the SKU and the versions of each walk.
-	CountEach(ctx context.Context, of []OrderWalk) ([][]OrderCount, error)
-	// ListEach returns all that Walk would give, for walks that are known to be short.
-	ListEach(ctx context.Context, walks []OrderWalk) ([][]Order, error)
-	// SoldEach is Sold for the SKU of each walk. Without stock_evidence none has counters.
-	SoldEach(ctx context.Context, of []OrderWalk) ([][]SoldCounter, error)
 }
 
 // OrderWalk says which orders [Frozen].Walk gives.
 type OrderWalk struct {
 	ActivityID string
 	SKUID      string
-	Versions   []int64 // as for Count
+	Versions   []int64 // if not nil, only these versions and orders without one
 	Since      int64   // orders that name an older version may be left out
 	Bucketless bool
 	// Versionless adds the orders that name no version, and whose claims do not.
@@ -306,53 +306,6 @@ func (c Cursor) Next(server string, position uint64) (next Cursor, usable bool, 
 	return Cursor{Server: server, Position: position, Anew: c.Anew, End: position == 0}, true, nil
 }
 
-func together(orders Frozen) Together {
-	if all, ok := orders.(Together); ok {
-		return all
-	}
-	return oneByOne{orders}
-}
-
-// oneByOne is [Together] for a snapshot that knows only single SKUs.
-type oneByOne struct{ Frozen }
-
-// CountEach is part of [Together].
-func (f oneByOne) CountEach(ctx context.Context, of []OrderWalk) ([][]OrderCount, error) {
-	return each(of, func(w OrderWalk) ([]OrderCount, error) { return f.Count(ctx, w.ActivityID, w.SKUID, w.Versions) })
-}
-
-// ListEach is part of [Together].
-func (f oneByOne) ListEach(ctx context.Context, walks []OrderWalk) ([][]Order, error) {
-	return each(walks, func(w OrderWalk) (orders []Order, err error) {
-		err = f.Walk(ctx, w, func(page []Order) error {
-			orders = append(orders, page...)
-			return nil
-		})
-		return orders, err
-	})
-}
-
-// SoldEach is part of [Together].
-func (f oneByOne) SoldEach(ctx context.Context, of []OrderWalk) ([][]SoldCounter, error) {
-	return each(of, func(w OrderWalk) ([]SoldCounter, error) {
-		counters, applies, err := f.Sold(ctx, w.ActivityID, w.SKUID)
-		if !applies {
-			return nil, err
-		}
-		return counters, err
-	})
-}
-
-func each[T any](walks []OrderWalk, read func(OrderWalk) ([]T, error)) (all [][]T, err error) {
-	all = make([][]T, len(walks))
-	for i, w := range walks {
-		if all[i], err = read(w); err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
-}
-
 // OrderPageRequest asks for up to Limit rows of a SKU's orders, after a reservation id.
 type OrderPageRequest struct {
 	ActivityID, SKUID, After string
@@ -369,10 +322,4 @@ type OrderPager interface {
 type ConcurrentSource interface {
 	// SpareConcurrency is how many of them one operation may make at a time.
 	SpareConcurrency(ctx context.Context) int
-}
-
-// ShardCounter is a source of members that measures the request shards of several scopes in one pipeline.
-type ShardCounter interface {
-	// ShardSizesOfAll counts the results in each shard of each scope. A scope's are nil if any could not be counted.
-	ShardSizesOfAll(ctx context.Context, scopes []reservation.Scope) [][]int
 }

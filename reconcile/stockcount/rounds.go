@@ -163,12 +163,12 @@ func (c *Counter) countRounds(ctx context.Context, page []skuRounds) error {
 		walks[i] = OrderWalk{ActivityID: k.sku.ActivityID, SKUID: k.sku.SKUID, Since: k.sku.Since}
 	}
 
-	counts, err := together(snapshot).CountEach(ctx, walks)
+	counts, err := snapshot.CountEach(ctx, walks)
 	if err != nil {
 		return err
 	}
 
-	counters, err := together(snapshot).SoldEach(ctx, walks)
+	counters, err := snapshot.SoldEach(ctx, walks)
 	if err != nil {
 		return err
 	}

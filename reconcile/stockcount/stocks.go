@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-
-	"github.com/seckill/reconciler/reservation"
 )
 
 // ReadFields fails the scopes that lack a field of meta or stock.
@@ -78,11 +76,6 @@ func MissingNumbers(s Stock) []string {
 // reservation_expiry.
 func (s Stock) finished() int64 { return s.Reserved - s.Expiry }
 
-// VersionFinder is what [Stocks] may offer beyond Unregistered: older versions too, with their buckets and starts.
-type VersionFinder interface {
-	OtherVersions(ctx context.Context, skus []SKU) ([][]Version, []error)
-}
-
 // findOtherVersions asks Redis for versions of the SKU that the registry lacks. An order without a version may
 // belong to one of them, so "the only registered version" proves nothing before this has been asked. Call it after
 // the orders were read: a version that opens later has none among them.
@@ -100,7 +93,7 @@ func (c *Counter) findOthersOfAll(ctx context.Context, all []*SKUReading) (faile
 		skus[i] = k.SKU
 	}
 	failed = map[*SKUReading]error{}
-	found, errs := c.otherVersions(ctx, skus)
+	found, errs := c.Stocks.OtherVersions(ctx, skus)
 	for i, k := range all {
 		if errs[i] != nil {
 			failed[k] = &redisError{errs[i]}
@@ -113,20 +106,6 @@ func (c *Counter) findOthersOfAll(ctx context.Context, all []*SKUReading) (faile
 		}
 	}
 	return failed
-}
-
-func (c *Counter) otherVersions(ctx context.Context, skus []SKU) ([][]Version, []error) {
-	if finder, ok := c.Stocks.(VersionFinder); ok {
-		return finder.OtherVersions(ctx, skus)
-	}
-	versions, errs := make([][]Version, len(skus)), make([]error, len(skus))
-	for i, reply := range c.Stocks.Unregistered(ctx, skus) {
-		for _, s := range reply.Scopes {
-			versions[i] = append(versions[i], Version{Number: s.Version, Count: 1, Buckets: []reservation.Bucket{{}}})
-		}
-		errs[i] = reply.Err
-	}
-	return versions, errs
 }
 
 // possibleVersions are those that an order without a version may belong to, the registered ones last.

@@ -354,8 +354,8 @@ func (s *firstSale) readBySKU() {
 	walk := stockcount.OrderWalk{ActivityID: "1", SKUID: "1", Limit: 1000}
 	must(t, orders.Walk(t.Context(), walk, func([]stockcount.Order) error { return nil }))
 
-	counts, err := orders.Count(t.Context(), "1", "1", nil)
-	if err != nil || len(counts) != 1 || counts[0].Active != saleOrders/10 {
+	counts, err := orders.CountEach(t.Context(), []stockcount.OrderWalk{{ActivityID: "1", SKUID: "1"}})
+	if err != nil || len(counts[0]) != 1 || counts[0][0].Active != saleOrders/10 {
 		t.Fatalf("counted %+v: %v", counts, err)
 	}
 }

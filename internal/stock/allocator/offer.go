@@ -176,10 +176,10 @@ func (r restoreRules) allow(id string) bool {
 
 // readRestoreRules allows nothing during a halt or an outage. Whoever met that reports it, and the orders stay noted.
 func (k *Keeper) readRestoreRules(ctx context.Context, scope reservation.Scope) restoreRules {
-	if k.guard.MayMoveStockIn(ctx, []reservation.Scope{scope}) != nil {
+	if k.guard.MayMoveStock(ctx, []reservation.Scope{scope}) != nil {
 		return restoreRules{}
 	}
-	afterRelease, err := k.guard.AfterReleaseIn(ctx, scope)
+	afterRelease, err := k.guard.AfterRelease(ctx, scope)
 	nowMS, clockErr := k.redis.Now(ctx, scope)
 	if err != nil || clockErr != nil {
 		return restoreRules{}

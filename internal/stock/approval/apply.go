@@ -162,7 +162,7 @@ func (a *Approver) mayApply(ctx context.Context, plan Plan, proposals []Proposal
 		return a.guard.Authority.Verify(ctx)
 	}
 
-	if err := a.gate.ReadyIn(ctx, []reservation.Scope{plan.Scope}); err != nil {
+	if err := a.gate.Ready(ctx, []reservation.Scope{plan.Scope}); err != nil {
 		return fmt.Errorf("no unit may be moved now: %w", err)
 	}
 

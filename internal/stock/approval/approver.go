@@ -27,7 +27,7 @@ type Messages interface {
 
 // Gate checks that stock may move, and writes fences. Package fencer implements it.
 type Gate interface {
-	ReadyIn(ctx context.Context, scopes []reservation.Scope) error
+	Ready(ctx context.Context, scopes []reservation.Scope) error
 	compensator.Gate
 }
 

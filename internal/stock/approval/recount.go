@@ -323,10 +323,10 @@ func (a *Approver) refuseLostReleases(ctx context.Context, scope reservation.Sco
 			continue
 		}
 
-		switch waits, err := a.guard.AfterRelease(ctx, reservation.Ref{Scope: scope, ID: f.Subject}); {
+		switch concerns, err := a.guard.AfterRelease(ctx, scope); {
 		case err != nil:
 			return err
-		case waits:
+		case concerns(f.Subject):
 			return notRecountable(texts.Say("approval.decide_first"))
 		}
 	}

@@ -213,7 +213,7 @@ func (a *Approver) fenceRolledBack(ctx context.Context, w *work, results []*Resu
 	fencedIDs, err := a.postgres.FenceMissingOrders(ctx, w.plan.Scope, ids, checkRestock)
 	if err == nil {
 		// Verify PostgreSQL again, as after every fence, so that a restore which loses the fence is noticed.
-		err = a.gate.ReadyIn(ctx, []reservation.Scope{w.plan.Scope})
+		err = a.gate.Ready(ctx, []reservation.Scope{w.plan.Scope})
 	}
 
 	for _, r := range results {

@@ -114,7 +114,7 @@ func TestAReleaseOfARolledBackOrderIsFencedAgainAfterARestore(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.sellOne()
-	if err := s.approver.Gate().ReadyIn(t.Context(), []reservation.Scope{s.scope}); err != nil {
+	if err := s.approver.Gate().Ready(t.Context(), []reservation.Scope{s.scope}); err != nil {
 		t.Fatal(err)
 	}
 	id := s.rollBack("ENQUEUED", "RELEASE_PENDING")

@@ -12,8 +12,8 @@ import (
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -35,7 +35,7 @@ var (
 )
 
 // MayReapply returns the objection to repairing each finding, or nil. It changes nothing.
-func (r reapplier) MayReapply(ctx context.Context, findings []worker.MetaFinding, began time.Time) []error {
+func (r reapplier) MayReapply(ctx context.Context, findings []reconcile.MetaFinding, began time.Time) []error {
 	elapsed := time.Since(began)
 	intents, err := r.postgres.Registry.Intents(ctx, versionsOf(findings))
 	if err != nil {
@@ -46,7 +46,7 @@ func (r reapplier) MayReapply(ctx context.Context, findings []worker.MetaFinding
 }
 
 // Reapply checks the findings again and repairs them, while no sale can be resumed or rescheduled.
-func (r reapplier) Reapply(ctx context.Context, findings []worker.MetaFinding, began time.Time) (errs []error) {
+func (r reapplier) Reapply(ctx context.Context, findings []reconcile.MetaFinding, began time.Time) (errs []error) {
 	scopes := make([]reservation.Scope, len(findings))
 	for i, f := range findings {
 		scopes[i] = f.Scope
@@ -69,7 +69,7 @@ func (r reapplier) Reapply(ctx context.Context, findings []worker.MetaFinding, b
 	return errs
 }
 
-func versionsOf(findings []worker.MetaFinding) []reservation.VersionID {
+func versionsOf(findings []reconcile.MetaFinding) []reservation.VersionID {
 	versions := map[reservation.VersionID]bool{}
 	for _, f := range findings {
 		versions[f.Scope.VersionID()] = true
@@ -86,7 +86,7 @@ type lostChange struct {
 }
 
 // plan returns the changes to write, and the objection to each finding.
-func (r reapplier) plan(ctx context.Context, findings []worker.MetaFinding, intents []pgstore.Intent, elapsed time.Duration) ([]lostChange, []error) {
+func (r reapplier) plan(ctx context.Context, findings []reconcile.MetaFinding, intents []pgstore.Intent, elapsed time.Duration) ([]lostChange, []error) {
 	changes := changesOf(findings, intents)
 	scopes := make([]reservation.Scope, len(changes))
 	for i, c := range changes {
@@ -102,7 +102,7 @@ func (r reapplier) plan(ctx context.Context, findings []worker.MetaFinding, inte
 }
 
 // changesOf lists the buckets of each finding. A finding about times covers all open buckets of its version.
-func changesOf(findings []worker.MetaFinding, intents []pgstore.Intent) (changes []lostChange) {
+func changesOf(findings []reconcile.MetaFinding, intents []pgstore.Intent) (changes []lostChange) {
 	states := map[reservation.Scope]int{}
 	times := map[reservation.VersionID]int{}
 	for i, f := range findings {

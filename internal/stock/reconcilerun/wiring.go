@@ -12,7 +12,6 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -59,7 +58,8 @@ func NewRepairer(d RepairerDeps) (*Repairer, error) {
 // Reconciler returns a reconciler that can repair. Every unit that it frees or moves goes through the keeper.
 func (p *Repairer) Reconciler(mender reconcile.Mender, keeper *allocator.Keeper) *reconcile.Reconciler {
 	reconciler := p.newReconciler()
-	reconciler.Mender = fullMender{mender, reapplier{p.redis, p.postgres, p.guard.Authority}, keeper}
+	reconciler.Mender = keptMender{mender, keeper}
+	reconciler.Reapplier = reapplier{p.redis, p.postgres, p.guard.Authority}
 	reconciler.Mover = keeper.Filler()
 	reconciler.Guard = patientGuard{p.guard, keeper}
 	return reconciler
@@ -87,7 +87,7 @@ type patientGuard struct {
 	keeper *allocator.Keeper
 }
 
-// RecentLatePayments is part of [reconcile.LatePayments].
+// RecentLatePayments is part of [reconcile.Guard].
 func (g patientGuard) RecentLatePayments(ctx context.Context) ([]reservation.Ref, error) {
 	refs, err := g.RepairGuard.RecentLatePayments(ctx)
 	if err != nil {
@@ -102,16 +102,13 @@ func (g patientGuard) RecentLatePayments(ctx context.Context) ([]reservation.Ref
 	return refs, err
 }
 
-// fullMender also reapplies lost changes, and hands freed units to the keeper.
-type fullMender struct {
+// keptMender hands freed units to the keeper.
+type keptMender struct {
 	reconcile.Mender
-	reapplier
 	keeper *allocator.Keeper
 }
 
-var _ worker.Reapplier = fullMender{}
-
 // Apply is part of [reconcile.Mender].
-func (m fullMender) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
+func (m keptMender) Apply(ctx context.Context, chains [][]reservation.Effect) [][]reservation.Applied {
 	return m.keeper.Apply(ctx, chains)
 }

@@ -149,7 +149,7 @@ func TestNothingIsReturnedWithoutAnAuditEntry(t *testing.T) {
 // Otherwise the next PostgreSQL failover would halt the scope because a release is unaccounted for.
 func TestAReturnKeepsTheAccountOfReleases(t *testing.T) {
 	s := newSale(t, "ann")
-	s.must(s.services().Guard.MayMoveStock(t.Context()))
+	s.must(s.services().Guard.MayMoveStock(t.Context(), []reservation.Scope{s.scope}))
 	s.do("hset", s.scope.ReservationKey("ann"), "released_at_ms", 1) // released, and then restored by an operator
 	s.do("hset", s.scope.StockKey(), "released_total", 1)
 	s.cancel("ann")

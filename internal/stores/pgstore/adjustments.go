@@ -15,7 +15,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-var _ transfer.SupplyJournal = (*Store)(nil)
+var _ transfer.Journal = (*Store)(nil)
 
 // ErrTotalNotRaised refuses to add units that an adopter's stock table may not have yet.
 var ErrTotalNotRaised = fmt.Errorf("%w: raise the total in your stock table first, or buyers would be queued and then refused", transfer.ErrSupplyRefused)
@@ -277,7 +277,7 @@ func insertAdjustment(ctx context.Context, tx pgx.Tx, t transfer.Transfer) error
 	return err
 }
 
-// BookWithdrawal is part of [transfer.SupplyJournal].
+// BookWithdrawal is part of [transfer.Journal].
 func (s *Store) BookWithdrawal(ctx context.Context, w transfer.Transfer, out int64) error {
 	return s.change(ctx, "book the withdrawal", func(tx pgx.Tx) error {
 		if err := lockVersion(ctx, tx, w.Key); err != nil {

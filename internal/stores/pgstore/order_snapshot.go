@@ -56,12 +56,6 @@ type frozenOrders struct {
 	shop  *ShopOrders // stands in for the view; nil: nothing does
 }
 
-var (
-	_ stockcount.Together = (*frozenOrders)(nil)
-	_ stockcount.Records  = (*frozenOrders)(nil)
-	_ stockcount.Records  = shopSnapshot{}
-)
-
 // Close gives the connection back.
 func (f *frozenOrders) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
@@ -104,7 +98,7 @@ func (f *frozenOrders) Count(ctx context.Context, activityID, skuID string, vers
 	return counts[0], err
 }
 
-// CountEach is part of [stockcount.Together]. The database reads the orders by activity, SKU and version; nothing
+// CountEach is part of [stockcount.Frozen]. The database reads the orders by activity, SKU and version; nothing
 // but the counts is sent.
 func (f *frozenOrders) CountEach(ctx context.Context, of []stockcount.OrderWalk) ([][]stockcount.OrderCount, error) {
 	counts, err := forEach(ctx, f.runBySKU, of, f.shop.bySKU(countSQL), skuArgs, scanOrderCount)
@@ -155,7 +149,7 @@ func (f *frozenOrders) Match(ctx context.Context, reservationIDs []string) ([]st
 	return orders, failed(action, err)
 }
 
-// Records implements [stockcount.Records].
+// Records implements [stockcount.Frozen].
 func (f *frozenOrders) Records(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
 	records, err := claims.ReadWithEdits(ctx, f.tx, ids)
 	return records, failed("read claims and orders", err)
@@ -167,7 +161,7 @@ const walkSQL = `SELECT ` + oneOrder + ` FROM seckill.order_evidence AS o WHERE 
 
 func walkArgs(w stockcount.OrderWalk) []any { return append(skuArgs(w), w.Bucketless, w.Versionless) }
 
-// ListEach is part of [stockcount.Together].
+// ListEach is part of [stockcount.Frozen].
 func (f *frozenOrders) ListEach(ctx context.Context, walks []stockcount.OrderWalk) ([][]stockcount.Order, error) {
 	orders, err := forEach(ctx, f.runBySKU, walks, f.shop.bySKU(walkSQL), walkArgs, scanOrder)
 	return orders, failed("read the orders one by one", err)
@@ -229,7 +223,7 @@ func (f *frozenOrders) Sold(ctx context.Context, activityID, skuID string) (coun
 	return all[0], f.stock.exists, nil
 }
 
-// SoldEach is part of [stockcount.Together].
+// SoldEach is part of [stockcount.Frozen].
 func (f *frozenOrders) SoldEach(ctx context.Context, of []stockcount.OrderWalk) (counters [][]stockcount.SoldCounter, err error) {
 	const action = "read the counters of sold units in seckill.stock_evidence"
 	if f.stock == nil {

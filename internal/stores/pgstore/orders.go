@@ -75,7 +75,7 @@ func (s *Store) OrderPage(ctx context.Context, activityID, skuID, after string, 
 	return collect(ctx, s, action, pgx.RowTo[string], orderPageSQL, activityID, skuID, after, limit)
 }
 
-// OrderRows implements [reconcile.OrderRows].
+// OrderRows implements [reconcile.Claims].
 func (s *Store) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) ([]stockcount.Order, error) {
 	pages, err := s.OrderRowsOfAll(ctx, []stockcount.OrderPageRequest{{ActivityID: activityID, SKUID: skuID, After: after, Limit: limit}})
 	if err != nil {
@@ -159,7 +159,7 @@ func (s *Store) PlaceClaims(ctx context.Context, reservationIDs []string, activi
 	})
 }
 
-// CorrectOrderNumbers is part of [reconcile.ClaimCorrector].
+// CorrectOrderNumbers is part of [reconcile.Guard].
 func (s *Store) CorrectOrderNumbers(ctx context.Context, reservationIDs []string) ([]string, error) {
 	const action = "correct the order numbers in claims"
 	if err := s.MayChange(ctx); err != nil {

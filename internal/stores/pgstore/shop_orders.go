@@ -153,16 +153,7 @@ func (o *ShopOrders) Records(ctx context.Context, ids []string) (records map[str
 	return records, err
 }
 
-// OrderPage is part of [reconcile.Claims].
-func (o *ShopOrders) OrderPage(ctx context.Context, activityID, skuID, after string, limit int) (ids []string, _ error) {
-	err := o.shop.Read(ctx, "read a page of the orders", func(tx pgx.Tx) (err error) {
-		ids, err = query(ctx, tx, pgx.RowTo[string], o.bySKU(orderPageSQL), activityID, skuID, after, limit)
-		return err
-	})
-	return ids, err
-}
-
-// OrderRows implements [reconcile.OrderRows].
+// OrderRows implements [reconcile.Claims].
 func (o *ShopOrders) OrderRows(ctx context.Context, activityID, skuID, after string, limit int) (orders []stockcount.Order, _ error) {
 	err := o.shop.Read(ctx, "read a page of the orders", func(tx pgx.Tx) (err error) {
 		orders, err = orderRows(ctx, rewriting{tx, o.bySKU}, activityID, skuID, after, limit)

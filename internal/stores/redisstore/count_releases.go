@@ -22,7 +22,7 @@ func (s *Store) EachReleased(ctx context.Context, scope reservation.Scope, do fu
 	return err
 }
 
-// NeverReleased is part of [fencer.ReleaseCounters]. The first release creates released_total.
+// NeverReleased is part of [fencer.Released]. The first release creates released_total.
 func (s *Store) NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool {
 	never := make([]bool, len(scopes))
 	for i, stock := range s.Snapshots(ctx, scopes) {

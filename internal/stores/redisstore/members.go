@@ -21,7 +21,7 @@ func (s *Store) MemberStates(ctx context.Context, queries []stockcount.MemberQue
 	return s.ScannedStates(ctx, queries, make([]string, len(queries)))
 }
 
-// ScannedStates implements [reconcile.ScannedMembers].
+// ScannedStates implements [reconcile.Members].
 func (s *Store) ScannedStates(ctx context.Context, queries []stockcount.MemberQuery, scanned []string) []stockcount.MemberState {
 	states := s.hashStates(ctx, queries)
 	type commands struct {

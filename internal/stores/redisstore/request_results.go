@@ -39,12 +39,12 @@ func (s *Store) ResultPages(ctx context.Context, requests []reconcile.ShardReque
 	return replies
 }
 
-// ShardSizes is part of [reconcile.ShardSizes].
+// ShardSizes is [Store.ShardSizesOfAll] for one scope.
 func (s *Store) ShardSizes(ctx context.Context, scope reservation.Scope) []int {
 	return s.ShardSizesOfAll(ctx, []reservation.Scope{scope})[0]
 }
 
-// ShardSizesOfAll implements [stockcount.ShardCounter].
+// ShardSizesOfAll implements [reconcile.Members].
 func (s *Store) ShardSizesOfAll(ctx context.Context, scopes []reservation.Scope) [][]int {
 	pipe := s.reading.Pipeline()
 	lengths := make([]*redis.IntCmd, 0, len(scopes)*reservation.RequestShards)
