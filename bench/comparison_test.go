@@ -110,7 +110,7 @@ func (s *shop) compareByKey(scope reservation.Scope, n int) {
 		rows := must(s.db.Query(s.ctx, `SELECT order_id, reservation_id, user_id, sku_id FROM shop.orders WHERE order_id > $1 ORDER BY order_id LIMIT 1000`, after))
 		must(pgx.ForEachRow(rows, []any{&after, &id, &user, &sku}, func() error {
 			want = append(want, []any{"ORDER_CREATED", after, user, sku})
-			return pipe.HMGet(s.ctx, scope.ReservationKey(id), "status", "order_id", "user_id", "sku_id").Err()
+			return pipe.HMGet(s.ctx, reservation.DefaultKeyspace.Reservation(scope, id), "status", "order_id", "user_id", "sku_id").Err()
 		}))
 		for i, cmd := range must(pipe.Exec(s.ctx)) {
 			if got := cmd.(*redis.SliceCmd).Val(); !slices.Equal(got, want[i]) {
@@ -151,7 +151,7 @@ func TestDeepReconciliationMemory(t *testing.T) {
 
 // sellInBulk writes what n sales would leave. The scripts and the trigger would take minutes.
 func (s *shop) sellInBulk(scope reservation.Scope, n int) {
-	until := time.UnixMilli(must(s.redis.PExpireTime(s.ctx, scope.StockKey()).Result()).Milliseconds())
+	until := time.UnixMilli(must(s.redis.PExpireTime(s.ctx, reservation.DefaultKeyspace.Stock(scope)).Result()).Milliseconds())
 	var inserting sync.WaitGroup
 	inserting.Go(func() {
 		s.withoutTrigger(func() {
@@ -168,19 +168,19 @@ func (s *shop) sellInBulk(scope reservation.Scope, n int) {
 	pipe, now := s.redis.Pipeline(), time.Now().UnixMilli()
 	for i := 1; i <= n; i++ {
 		id := fmt.Sprintf("%026d", i)
-		pipe.HSet(s.ctx, scope.ReservationKey(id), "reservation_id", id, "request_id", id, "user_id", id, "order_id", id,
+		pipe.HSet(s.ctx, reservation.DefaultKeyspace.Reservation(scope, id), "reservation_id", id, "request_id", id, "user_id", id, "order_id", id,
 			"message_id", reservation.MessageID(id), "activity_id", scope.ActivityID, "sku_id", scope.SKUID, "activity_version", scope.Version,
 			"bucket_id", 0, "status", "ORDER_CREATED", "reserved_at_ms", now, "expires_at_ms", now, "updated_at_ms", now, "schema_version", 1)
-		pipe.PExpireAt(s.ctx, scope.ReservationKey(id), until)
-		pipe.Do(s.ctx, "set", scope.UserKey(id), id, "pxat", until.UnixMilli())
-		pipe.HSet(s.ctx, scope.RequestKey(id), id, "0|"+id+"|0|QUEUED|"+id)
+		pipe.PExpireAt(s.ctx, reservation.DefaultKeyspace.Reservation(scope, id), until)
+		pipe.Do(s.ctx, "set", reservation.DefaultKeyspace.User(scope, id), id, "pxat", until.UnixMilli())
+		pipe.HSet(s.ctx, reservation.DefaultKeyspace.Request(scope, id), id, "0|"+id+"|0|QUEUED|"+id)
 		if i%1000 == 0 {
 			must(pipe.Exec(s.ctx))
 		}
 	}
 	for shard := range reservation.RequestShards {
-		pipe.PExpireAt(s.ctx, scope.RequestShardKey(shard), until)
+		pipe.PExpireAt(s.ctx, reservation.DefaultKeyspace.RequestShard(scope, shard), until)
 	}
-	pipe.HSet(s.ctx, scope.StockKey(), "available", 0, "reserved", n)
+	pipe.HSet(s.ctx, reservation.DefaultKeyspace.Stock(scope), "available", 0, "reserved", n)
 	must(pipe.Exec(s.ctx))
 }

@@ -99,7 +99,9 @@ func TestInTime(t *testing.T) {
 	s.wantStatus(lost, ids[lost], reservation.StatusReleased)
 	latest := func(scope reservation.Scope, grace time.Duration) (ms float64) {
 		for _, id := range ids[scope] {
-			field := func(name string) float64 { return must(s.redis.HGet(s.ctx, scope.ReservationKey(id), name).Float64()) }
+			field := func(name string) float64 {
+				return must(s.redis.HGet(s.ctx, reservation.DefaultKeyspace.Reservation(scope, id), name).Float64())
+			}
 			ms = max(ms, field("updated_at_ms")-field("reserved_at_ms")-float64(grace.Milliseconds()))
 		}
 		return ms

@@ -46,7 +46,7 @@ func (s *shop) passes(d *daemon.Daemon, job string, index reservation.Index) con
 }
 
 func (s *shop) members(scope reservation.Scope, index reservation.Index) int {
-	return int(must(s.redis.ZCard(s.ctx, scope.IndexKey(index)).Result()))
+	return int(must(s.redis.ZCard(s.ctx, reservation.DefaultKeyspace.Index(scope, index)).Result()))
 }
 
 func (s *shop) releasing() stage {
@@ -152,7 +152,7 @@ func TestCostOfABacklog(t *testing.T) {
 // copyDue lengthens a backlog with n copies of a reservation, much faster than selling could.
 // They are due last, and only take up room: a worker would find them malformed.
 func (s *shop) copyDue(scope reservation.Scope, id string, n int) {
-	keys := []string{scope.ReservationKey(id), scope.IndexKey(reservation.ReservationExpiry)}
+	keys := []string{reservation.DefaultKeyspace.Reservation(scope, id), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry)}
 	time.Sleep(2 * time.Millisecond)
 	for first := 0; first < n; first += 1000 {
 		must(s.redis.Eval(s.ctx, `

@@ -22,7 +22,7 @@ import (
 func (s *shop) eachPage(scope reservation.Scope, index reservation.Index, size int, handle func(ids []string)) {
 	for {
 		ids := must(s.redis.ZRangeArgs(s.ctx, redis.ZRangeArgs{
-			Key: scope.IndexKey(index), ByScore: true, Start: "-inf", Stop: strconv.FormatInt(time.Now().UnixMilli(), 10), Count: int64(size),
+			Key: reservation.DefaultKeyspace.Index(scope, index), ByScore: true, Start: "-inf", Stop: strconv.FormatInt(time.Now().UnixMilli(), 10), Count: int64(size),
 		}).Result())
 		if len(ids) == 0 {
 			return
@@ -34,7 +34,7 @@ func (s *shop) eachPage(scope reservation.Scope, index reservation.Index, size i
 // settleOne is what most shops do with an expired reservation: look for its order, then mark it or give
 // the unit back.
 func (s *shop) settleOne(ctx context.Context, scope reservation.Scope, id string) {
-	hash := must(s.redis.HGetAll(ctx, scope.ReservationKey(id)).Result())
+	hash := must(s.redis.HGetAll(ctx, reservation.DefaultKeyspace.Reservation(scope, id)).Result())
 	var order string
 	err := s.db.QueryRow(ctx, `SELECT order_id FROM shop.orders WHERE reservation_id = $1`, id).Scan(&order)
 	if !errors.Is(err, pgx.ErrNoRows) {
@@ -49,11 +49,13 @@ var (
 )
 
 func applyOutcome(ctx context.Context, to redis.Scripter, scope reservation.Scope, id, user, order string) *redis.Cmd {
-	hash, pending, expiry := scope.ReservationKey(id), scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry)
+	hash := reservation.DefaultKeyspace.Reservation(scope, id)
+	pending := reservation.DefaultKeyspace.Index(scope, reservation.SendPending)
+	expiry := reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry)
 	if order != "" {
 		return transitionScript.EvalSha(ctx, to, []string{hash, pending, expiry}, id, "ORDER_CREATED", 0, 0, "", order, "")
 	}
-	return compensateScript.EvalSha(ctx, to, []string{scope.StockKey(), scope.UserKey(user), hash, pending, expiry, scope.SoldOutKey()}, id, "expired", 0)
+	return compensateScript.EvalSha(ctx, to, []string{reservation.DefaultKeyspace.Stock(scope), reservation.DefaultKeyspace.User(scope, user), hash, pending, expiry, reservation.DefaultKeyspace.SoldOut(scope)}, id, "expired", 0)
 }
 
 func (s *shop) oneByOne(scope reservation.Scope) {
@@ -82,7 +84,7 @@ func (s *shop) batched(scope reservation.Scope) {
 func (s *shop) usersOf(scope reservation.Scope, ids []string) []string {
 	pipe := s.redis.Pipeline()
 	for _, id := range ids {
-		pipe.HMGet(s.ctx, scope.ReservationKey(id), "user_id", "reservation_id", "status", "message_id", "expires_at_ms", "order_id")
+		pipe.HMGet(s.ctx, reservation.DefaultKeyspace.Reservation(scope, id), "user_id", "reservation_id", "status", "message_id", "expires_at_ms", "order_id")
 	}
 	users := make([]string, len(ids))
 	for i, cmd := range must(pipe.Exec(s.ctx)) {

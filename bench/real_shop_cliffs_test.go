@@ -61,11 +61,11 @@ func (s *realShop) measureRoll() {
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
-		for s.redis.HGet(s.ctx, scopes[0].MetaKey(), "state").Val() == string(lua.StateActive) {
+		for s.redis.HGet(s.ctx, reservation.DefaultKeyspace.Meta(scopes[0]), "state").Val() == string(lua.StateActive) {
 			time.Sleep(2 * time.Millisecond)
 		}
 		tripsOut, secondsOut = s.far.cost(func() {
-			for s.redis.Get(s.ctx, reservation.CurrentVersionKey(activity)).Val() == "1" {
+			for s.redis.Get(s.ctx, reservation.DefaultKeyspace.CurrentVersion(activity)).Val() == "1" {
 				time.Sleep(2 * time.Millisecond)
 			}
 		})

@@ -97,8 +97,8 @@ func (s *shop) seedRedis() {
 		batch.Provision(scope, lua.ProvisionArgs{
 			State: lua.StateActive, StartsAtMS: starts.UnixMilli(), EndsAtMS: ends.UnixMilli(), RetentionUntilMS: retention.UnixMilli(), SchemaVersion: 1, Initial: 1000,
 		})
-		pipe.HSet(s.ctx, scope.StockKey(), "available", 1000-sold, "reserved", sold, "returned_total", ordersOfALiveScope-sold)
-		return pipe.Set(s.ctx, reservation.CurrentVersionKey(scope.ActivityID), 1, time.Until(retention)).Err()
+		pipe.HSet(s.ctx, reservation.DefaultKeyspace.Stock(scope), "available", 1000-sold, "reserved", sold, "returned_total", ordersOfALiveScope-sold)
+		return pipe.Set(s.ctx, reservation.DefaultKeyspace.CurrentVersion(scope.ActivityID), 1, time.Until(retention)).Err()
 	}))
 	check(batch.Run(s.ctx))
 	must(pipe.Exec(s.ctx))

@@ -36,7 +36,7 @@ type workSales struct {
 func (s *realShop) openSales() workSales {
 	open := func() reservation.Scope {
 		scope := s.sale(1, largeSale)
-		check(s.redis.Set(s.ctx, reservation.CurrentVersionKey(scope.ActivityID), scope.Version, 0).Err())
+		check(s.redis.Set(s.ctx, reservation.DefaultKeyspace.CurrentVersion(scope.ActivityID), scope.Version, 0).Err())
 		return scope
 	}
 	return workSales{open(), open(), open(), open()}
@@ -56,7 +56,7 @@ func (s *realShop) measureNeverQuiet(scope reservation.Scope) {
 		ids, users := s.reserve(scope, waiting, 2*time.Second, reservation.StatusEnqueued)
 		s.order(scope, ids, users)
 		time.Sleep(20 * time.Second)
-		overdue = must(s.redis.ZCount(s.ctx, scope.IndexKey(reservation.ReservationExpiry), "-inf", strconv.FormatInt(time.Now().UnixMilli(), 10)).Result())
+		overdue = must(s.redis.ZCount(s.ctx, reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), "-inf", strconv.FormatInt(time.Now().UnixMilli(), 10)).Result())
 	})
 	s.add(result{
 		work: "Expired backlog under sustained load", unit: "reservations", value: float64(overdue), want: bound{atMost: 2 * rate},

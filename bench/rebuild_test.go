@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const rebuiltSKUs = 200
@@ -55,7 +56,7 @@ func measureRebuild(t *testing.T, orders int) (cost rebuildCost) {
 		s.sell(scope, orders/rebuiltSKUs)
 	}
 	must(s.db.Exec(s.ctx, `ANALYZE`))
-	left := must(s.redis.HGet(s.ctx, scopes[0].StockKey(), "available").Result())
+	left := must(s.redis.HGet(s.ctx, reservation.DefaultKeyspace.Stock(scopes[0]), "available").Result())
 	check(s.redis.FlushAll(s.ctx).Err())
 	daemon := command("run") // not through launch, which allows no errors in the log
 	check(daemon.Start())
@@ -80,7 +81,7 @@ func measureRebuild(t *testing.T, orders int) (cost rebuildCost) {
 	}
 	cost.seconds = (time.Since(began) - s.config.Fencer.Settle).Seconds()
 	for _, scope := range scopes {
-		got := fmt.Sprint(s.redis.HGet(s.ctx, scope.MetaKey(), "state").Val(), " ", s.redis.HGet(s.ctx, scope.StockKey(), "available").Val())
+		got := fmt.Sprint(s.redis.HGet(s.ctx, reservation.DefaultKeyspace.Meta(scope), "state").Val(), " ", s.redis.HGet(s.ctx, reservation.DefaultKeyspace.Stock(scope), "available").Val())
 		if got != "ACTIVE "+left {
 			t.Fatalf("%s is %q, want %s units on sale", scope, got, left)
 		}

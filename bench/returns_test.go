@@ -21,15 +21,17 @@ func TestReturns(t *testing.T) {
 		SELECT id, id, id, $1, $2, $3, 0, id, 'CANCELLED' FROM generate_series(1, $4::int) AS i, concat('earlier', i) AS id`,
 		scope.ActivityID, scope.SKUID, scope.Version, earlier))
 	must(s.db.Exec(s.ctx, `ANALYZE`))
-	check(s.redis.HSet(s.ctx, scope.StockKey(), "returned_total", earlier).Err())
-	check(s.redis.Set(s.ctx, reservation.CurrentVersionKey(scope.ActivityID), scope.Version, 0).Err())
+	check(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Stock(scope), "returned_total", earlier).Err())
+	check(s.redis.Set(s.ctx, reservation.DefaultKeyspace.CurrentVersion(scope.ActivityID), scope.Version, 0).Err())
 	s.aMillisecondAway().start(resellingOn)
 	var longest time.Duration
 	for n := 1; n <= timed; n++ {
 		began := time.Now() // a pass has just ended, so this order waits longest for the next
 		must(s.db.Exec(s.ctx, `WITH changed AS (UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id = $1)
 			UPDATE shop.stock SET sold = sold - 1`, fmt.Sprintf("%026d", n)))
-		s.await("the return", func() bool { return must(s.redis.HGet(s.ctx, scope.StockKey(), "available").Int()) == n })
+		s.await("the return", func() bool {
+			return must(s.redis.HGet(s.ctx, reservation.DefaultKeyspace.Stock(scope), "available").Int()) == n
+		})
 		t.Logf("on sale after %s", time.Since(began))
 		longest = max(longest, time.Since(began))
 	}

@@ -92,7 +92,8 @@ func (s *shop) instructions(counts string, row scriptRow, file string) float64 {
 	ids, users := s.reserve(scope, row.reserved, time.Hour/4, row.path...)
 	check(s.redis.ScriptFlush(s.ctx).Err()) // other scripts would add to the collector's work
 	sha := must(s.redis.ScriptLoad(s.ctx, string(must(os.ReadFile(file)))).Result())
-	pending, expiry := scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry)
+	pending := reservation.DefaultKeyspace.Index(scope, reservation.SendPending)
+	expiry := reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry)
 	pipe := s.redis.Pipeline()
 	for i := range allCalls {
 		if i == warmUpCalls {
@@ -102,14 +103,14 @@ func (s *shop) instructions(counts string, row scriptRow, file string) float64 {
 		case "reserve":
 			r := s.request(scope, time.Hour/4)
 			pipe.EvalSha(s.ctx, sha, []string{
-				scope.MetaKey(), scope.StockKey(), scope.RequestKey(r.RequestID), scope.UserKey(r.UserID),
-				scope.ReservationKey(r.ReservationID), pending, expiry, scope.SoldOutKey(),
+				reservation.DefaultKeyspace.Meta(scope), reservation.DefaultKeyspace.Stock(scope), reservation.DefaultKeyspace.Request(scope, r.RequestID), reservation.DefaultKeyspace.User(scope, r.UserID),
+				reservation.DefaultKeyspace.Reservation(scope, r.ReservationID), pending, expiry, reservation.DefaultKeyspace.SoldOut(scope),
 			}, r.RequestID, r.ReservationID, scope.ActivityID, scope.SKUID, r.UserID, scope.Version, r.TTLMS, 1, scope.Bucket, r.MessageID, 0)
 		case "transition":
-			pipe.EvalSha(s.ctx, sha, []string{scope.ReservationKey(ids[i]), pending, expiry}, ids[i], "ENQUEUED", 0, 0, reservation.MessageID(ids[i]), "", "")
+			pipe.EvalSha(s.ctx, sha, []string{reservation.DefaultKeyspace.Reservation(scope, ids[i]), pending, expiry}, ids[i], "ENQUEUED", 0, 0, reservation.MessageID(ids[i]), "", "")
 		case "compensate":
 			pipe.EvalSha(s.ctx, sha, []string{
-				scope.StockKey(), scope.UserKey(users[i]), scope.ReservationKey(ids[i]), pending, expiry, scope.SoldOutKey(),
+				reservation.DefaultKeyspace.Stock(scope), reservation.DefaultKeyspace.User(scope, users[i]), reservation.DefaultKeyspace.Reservation(scope, ids[i]), pending, expiry, reservation.DefaultKeyspace.SoldOut(scope),
 			}, ids[i], "message_lost", 0)
 		}
 	}

@@ -123,7 +123,7 @@ func (s *shop) wantStatus(scope reservation.Scope, ids []string, want reservatio
 	s.t.Helper()
 	pipe := s.redis.Pipeline()
 	for _, id := range ids {
-		pipe.HGet(s.ctx, scope.ReservationKey(id), "status")
+		pipe.HGet(s.ctx, reservation.DefaultKeyspace.Reservation(scope, id), "status")
 	}
 	for i, cmd := range must(pipe.Exec(s.ctx)) {
 		if got := cmd.(*redis.StringCmd).Val(); got != string(want) {

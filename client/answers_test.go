@@ -32,7 +32,7 @@ func rolledShopOn(t *testing.T, target string) *rolledShop {
 	for i, sale := range s.versions {
 		s.only[i] = s.gatewayOf(s.rdb, s.catalog(sale.Version, sale), client.Options{})
 	}
-	s.must(s.rdb.Set(t.Context(), reservation.CurrentVersionKey(s.ActivityID), next.Version, time.Hour).Err())
+	s.must(s.rdb.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.ActivityID), next.Version, time.Hour).Err())
 	return s
 }
 
@@ -59,7 +59,7 @@ func (s *rolledShop) newBuyer() string {
 
 func (s *sale) setState(of client.Sale, buyer, state string) {
 	s.t.Helper()
-	s.must(s.rdb.HSet(s.t.Context(), of.ScopeOf(buyer).MetaKey(), "state", state).Err())
+	s.must(s.rdb.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(of.ScopeOf(buyer)), "state", state).Err())
 }
 
 const (
@@ -108,7 +108,7 @@ func (s *rolledShop) cancel(r client.Result) {
 	ctx := s.t.Context()
 	_, err := s.owner.Exec(ctx, `UPDATE shop.orders SET status = 'CANCELLED' WHERE reservation_id = $1`, r.ReservationID)
 	s.must(err)
-	updated, err := s.rdb.HGet(ctx, r.Scope.ReservationKey(r.ReservationID), "updated_at_ms").Int64()
+	updated, err := s.rdb.HGet(ctx, reservation.DefaultKeyspace.Reservation(r.Scope, r.ReservationID), "updated_at_ms").Int64()
 	s.must(err)
 	batch := s.scripts.Batch()
 	batch.Return(r.Scope, lua.ReturnArgs{ReservationID: r.ReservationID, RequestID: r.Request.RequestID, UserID: r.Request.UserID, UpdatedAtMS: updated})
@@ -119,8 +119,8 @@ func (s *rolledShop) cancel(r client.Result) {
 func keysOf(of client.Sale, buyer string) map[string]string {
 	scope := of.ScopeOf(buyer)
 	return map[string]string{
-		"meta": scope.MetaKey(), "user": scope.UserKey(buyer), "result": scope.RequestKey("q-" + buyer),
-		"reservation": scope.ReservationKey(of.ReservationID(buyer, "q-"+buyer)),
+		"meta": reservation.DefaultKeyspace.Meta(scope), "user": reservation.DefaultKeyspace.User(scope, buyer), "result": reservation.DefaultKeyspace.Request(scope, "q-"+buyer),
+		"reservation": reservation.DefaultKeyspace.Reservation(scope, of.ReservationID(buyer, "q-"+buyer)),
 	}
 }
 
@@ -286,7 +286,7 @@ func TestLookupPastRetentionIsNotFound(t *testing.T) {
 	t.Parallel()
 	s := on(t, "standalone", 1, 1)
 	past, sawTheSale := time.Now().Add(-time.Second), s.gateway(s.rdb, client.Options{})
-	s.must(s.rdb.HSet(t.Context(), s.ScopeOf("").MetaKey(), "retention_until_ms", past.UnixMilli()).Err())
+	s.must(s.rdb.HSet(t.Context(), reservation.DefaultKeyspace.Meta(s.ScopeOf("")), "retention_until_ms", past.UnixMilli()).Err())
 	s.wantLookup(sawTheSale, "ann", nothing, "before the keys expire")
 	s.lose(s.Sale, "ann")
 	s.wantLookup(sawTheSale, "ann", nothing, "it has read the retention")
@@ -351,17 +351,17 @@ func TestGatewayBehindARollRefusesNoWinner(t *testing.T) {
 		source.sale.Store(&s.versions[1])
 		s.wantRetry(g, "ann", client.StateQueued, "caught up")
 
-		s.must(s.rdb.Incr(t.Context(), reservation.CurrentVersionKey(s.ActivityID)).Err())
+		s.must(s.rdb.Incr(t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.ActivityID)).Err())
 		s.setState(s.versions[1], "cat", "CLOSED")
 		s.wantLookup(g, "cat", nothing, "a roll has skipped the SKU")
 		s.wantRetry(g, "cat", refused, "a roll has skipped the SKU")
 
 		first := s.versions[1].ScopeOf("")
 		first.Bucket = 0
-		s.must(s.rdb.HSet(t.Context(), first.MetaKey(), "next_version", first.Version+1).Err())
+		s.must(s.rdb.HSet(t.Context(), reservation.DefaultKeyspace.Meta(first), "next_version", first.Version+1).Err())
 		s.wantRetry(g, "cat", unknown, "Redis has lost the next version")
 
-		s.must(s.rdb.Set(t.Context(), reservation.CurrentVersionKey(s.ActivityID), "x", time.Hour).Err())
+		s.must(s.rdb.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.ActivityID), "x", time.Hour).Err())
 		s.wantRetry(g, "cat", unknown, "current_version is unreadable")
 	})
 }

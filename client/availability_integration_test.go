@@ -139,7 +139,7 @@ func TestAPageShowsTheSKUsOfTheNodesThatAnswer(t *testing.T) {
 	s := on(t, "cluster", 1, 4)
 	nodeOf := func(sale client.Sale) string {
 		scope := reservation.Scope{ActivityID: sale.ActivityID, SKUID: sale.SKUID, Version: sale.Version}
-		node, err := s.rdb.(*redis.ClusterClient).MasterForKey(t.Context(), scope.MetaKey())
+		node, err := s.rdb.(*redis.ClusterClient).MasterForKey(t.Context(), reservation.DefaultKeyspace.Meta(scope))
 		s.must(err)
 
 		return node.Options().Addr

@@ -163,7 +163,7 @@ func (l load) open(t *testing.T, addrs []string, n int) (r *row, units int64) {
 	if l.local {
 		o.SoldOutTTL = 0
 	}
-	s.must(s.rdb.Set(t.Context(), reservation.CurrentVersionKey(s.ActivityID), s.Version, time.Hour).Err())
+	s.must(s.rdb.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.ActivityID), s.Version, time.Hour).Err())
 	catalog, err := client.NewRedisCatalog(rdb, client.Activity{ID: s.ActivityID, Key: s.Secret})
 	s.must(err)
 	r = &row{crowd: newCrowd(s, s.gatewayOf(rdb, catalog, o)), n: n, redis: rdb}

@@ -18,6 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // selling is a sale over four buckets of a six-node cluster while users come.
@@ -103,8 +104,8 @@ func (s *selling) slotMoves() {
 	ctx, before := s.t.Context(), s.errorReplies()
 	move := s.moveSlot(0)
 	s.refused("TRYAGAIN", before)
-	s.must(move.Keys(ctx, scope.StockKey(), scope.MetaKey(), scope.ReservationKey(earlier.ReservationID)))
-	stock, err := s.rdb.HGetAll(ctx, scope.StockKey()).Result()
+	s.must(move.Keys(ctx, reservation.DefaultKeyspace.Stock(scope), reservation.DefaultKeyspace.Meta(scope), reservation.DefaultKeyspace.Reservation(scope, earlier.ReservationID)))
+	stock, err := s.rdb.HGetAll(ctx, reservation.DefaultKeyspace.Stock(scope)).Result()
 	s.must(err)
 
 	_, err = s.g.Reserve(ctx, s.sale.click("somebody-of-0"+s.in(0)))
@@ -129,7 +130,7 @@ func (s *selling) slotMoves() {
 	}
 	s.must(move.Rest(ctx))
 	s.refused("ASK", before)
-	if now, err := s.rdb.HGetAll(ctx, scope.StockKey()).Result(); err != nil || fmt.Sprint(now) != fmt.Sprint(stock) {
+	if now, err := s.rdb.HGetAll(ctx, reservation.DefaultKeyspace.Stock(scope)).Result(); err != nil || fmt.Sprint(now) != fmt.Sprint(stock) {
 		s.t.Errorf("%v became %v while the slot moved, %v", stock, now, err)
 	}
 	s.must(move.Finish(ctx))

@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func connect(t *testing.T, o redis.UniversalOptions) (redis.UniversalClient, error) {
@@ -102,7 +103,7 @@ func TestAStandaloneClientOnAClusterNamesTheRemedy(t *testing.T) {
 	t.Parallel()
 	s := on(t, "cluster", 1, 10)
 	cluster := stacktest.Shared(t).Cluster()
-	owner, err := cluster.Owner(t.Context(), s.ScopeOf("").StockKey())
+	owner, err := cluster.Owner(t.Context(), reservation.DefaultKeyspace.Stock(s.ScopeOf("")))
 	s.must(err)
 	masters, err := cluster.Masters(t.Context())
 	s.must(err)

@@ -224,7 +224,7 @@ func (c *crowd) truth(units int64) truth {
 	users := map[string]bool{}
 	for bucket, initial := range reservation.Allocation(units, c.Buckets) {
 		scope := c.bucket(int64(bucket))
-		ids, err := c.rdb.ZRange(c.t.Context(), scope.IndexKey(reservation.ReservationExpiry), 0, -1).Result()
+		ids, err := c.rdb.ZRange(c.t.Context(), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), 0, -1).Result()
 		c.must(err)
 		if contradiction := c.stock(scope, initial, int64(len(ids))); contradiction != "" {
 			all.broken = append(all.broken, contradiction)
@@ -255,7 +255,7 @@ func (c *crowd) truth(units int64) truth {
 func (c *crowd) stock(scope reservation.Scope, initial, reservations int64) (contradiction string) {
 	c.t.Helper()
 	var n [3]int64
-	values, err := c.rdb.HMGet(c.t.Context(), scope.StockKey(), "initial", "available", "reserved").Result()
+	values, err := c.rdb.HMGet(c.t.Context(), reservation.DefaultKeyspace.Stock(scope), "initial", "available", "reserved").Result()
 	c.must(err)
 	for i, v := range values {
 		text, _ := v.(string)
@@ -277,8 +277,8 @@ func (c *crowd) marks(scope reservation.Scope, ids []string) (contradictions []s
 		owners := make([]*redis.StringCmd, len(page))
 		userKeys := make([]*redis.StringCmd, len(page))
 		for i, id := range page {
-			owners[i] = pipe.HGet(c.t.Context(), scope.ReservationKey(id), "user_id")
-			userKeys[i] = pipe.Get(c.t.Context(), scope.UserKey(c.made[id].Request.UserID))
+			owners[i] = pipe.HGet(c.t.Context(), reservation.DefaultKeyspace.Reservation(scope, id), "user_id")
+			userKeys[i] = pipe.Get(c.t.Context(), reservation.DefaultKeyspace.User(scope, c.made[id].Request.UserID))
 		}
 		_, _ = pipe.Exec(c.t.Context()) // each command has its own error
 		for i, id := range page {
@@ -299,7 +299,7 @@ func (c *crowd) bucket(n int64) reservation.Scope {
 // owner is the master that serves a bucket.
 func (c *crowd) owner(bucket int64) *devstack.Service {
 	c.t.Helper()
-	owner, err := c.nodes.Owner(c.t.Context(), c.bucket(bucket).StockKey())
+	owner, err := c.nodes.Owner(c.t.Context(), reservation.DefaultKeyspace.Stock(c.bucket(bucket)))
 	c.must(err)
 	return owner
 }
@@ -310,7 +310,7 @@ func (c *crowd) moveSlot(bucket int64) *devstack.SlotMove {
 	masters, err := c.nodes.Masters(c.t.Context())
 	c.must(err)
 	to := masters[(slices.Index(masters, c.owner(bucket))+1)%len(masters)]
-	move, err := c.nodes.MoveSlot(c.t.Context(), c.bucket(bucket).StockKey(), to)
+	move, err := c.nodes.MoveSlot(c.t.Context(), reservation.DefaultKeyspace.Stock(c.bucket(bucket)), to)
 	c.must(err)
 	return move
 }
@@ -336,9 +336,9 @@ func (c *crowd) replaced(buckets []int64) {
 	c.t.Helper()
 	for _, bucket := range buckets {
 		stacktest.Eventually(c.t, func() string {
-			_, err := c.nodes.Owner(c.t.Context(), c.bucket(bucket).StockKey())
+			_, err := c.nodes.Owner(c.t.Context(), reservation.DefaultKeyspace.Stock(c.bucket(bucket)))
 			c.follow()
-			if read := c.rdb.HLen(c.t.Context(), c.bucket(bucket).StockKey()).Err(); err != nil || read != nil {
+			if read := c.rdb.HLen(c.t.Context(), reservation.DefaultKeyspace.Stock(c.bucket(bucket))).Err(); err != nil || read != nil {
 				return fmt.Sprintf("no replica takes over: %v", errors.Join(err, read))
 			}
 			return ""

@@ -55,7 +55,7 @@ func TestAnswersOfASaleThatRedisLacks(t *testing.T) {
 				asking.Wait()
 			}
 			check("the activity is left")
-			s.must(s.rdb.Del(t.Context(), reservation.CurrentVersionKey(s.ActivityID)).Err())
+			s.must(s.rdb.Del(t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.ActivityID)).Err())
 			check("nothing is left")
 			s.makeCurrent(s.Version + 1)
 			check("another round has begun")
@@ -123,7 +123,7 @@ func TestAnUnregisteredSaleThatRedisHasOrHadIsBusy(t *testing.T) {
 	for name, hide := range map[string]func(*soldShop){
 		"no bucket count": func(s *soldShop) { s.rdb.HDel(t.Context(), s.metaKey(0), "buckets") },
 		"no current_version": func(s *soldShop) {
-			s.rdb.Del(t.Context(), reservation.CurrentVersionKey(s.ActivityID))
+			s.rdb.Del(t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.ActivityID))
 		},
 		"unreadable": func(s *soldShop) { s.loseSale(); s.rdb.Set(t.Context(), s.metaKey(0), "of the wrong type", time.Hour) },
 	} {

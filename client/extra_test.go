@@ -80,7 +80,7 @@ func TestAMessageHasTheStoredExtraFieldsAndAge(t *testing.T) {
 		t.Errorf("reserved at %s with %s, in a call that began at %s", at, first.Reservation.Own, began)
 	}
 	longAgo := began.Add(-time.Minute).UnixMilli()
-	s.must(s.rdb.HSet(t.Context(), first.Scope.ReservationKey(first.ReservationID), "reserved_at_ms", longAgo).Err())
+	s.must(s.rdb.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(first.Scope, first.ReservationID), "reserved_at_ms", longAgo).Err())
 
 	var lost atomic.Bool
 	rdb := s.connect()

@@ -87,7 +87,7 @@ func TestInvariantStopsOneSKU(t *testing.T) {
 		s := on(t, target, 1, 100)
 		rdb := s.connect()
 		p := pairOf(s, rdb, client.Options{Cooldown: never})
-		stock := s.ScopeOf("").StockKey()
+		stock := reservation.DefaultKeyspace.Stock(s.ScopeOf(""))
 		s.accept(p.g, "first")
 		break19 := func(by int64) { s.must(s.rdb.HIncrBy(t.Context(), stock, "available", by).Err()) }
 		break19(5)
@@ -209,7 +209,7 @@ func TestMissingRight(t *testing.T) {
 	click.Retry = true
 	bob, err := p.g.Reserve(t.Context(), click)
 	s.must(err)
-	s.must(s.rdb.Del(t.Context(), bob.Scope.ReservationKey(bob.ReservationID)).Err())
+	s.must(s.rdb.Del(t.Context(), reservation.DefaultKeyspace.Reservation(bob.Scope, bob.ReservationID)).Err())
 	if again, err := p.g.Reserve(t.Context(), click); err == nil {
 		t.Errorf("without its hash: %+v", again)
 	}
@@ -274,7 +274,7 @@ func soldOut(t *testing.T, target string) (s *sale, g *client.Gateway, last clie
 	s = on(t, target, 1, 1)
 	g = s.gateway(s.connect(), client.Options{})
 	last = s.accept(g, "first")
-	channel := last.Scope.EventsChannel()
+	channel := reservation.DefaultKeyspace.Events(last.Scope)
 	stacktest.Eventually(t, func() string {
 		if s.subscribers(channel) == 0 {
 			return "the gateway does not listen to " + channel
@@ -353,7 +353,7 @@ func (s *sale) noticeEndsHint(g *client.Gateway, scope reservation.Scope) {
 	s.t.Helper()
 	stacktest.Eventually(s.t, func() string {
 		for _, notice := range []string{reservation.NoticeSoldOut, reservation.NoticeAvailable} {
-			s.must(s.rdb.Publish(s.t.Context(), scope.EventsChannel(), notice).Err())
+			s.must(s.rdb.Publish(s.t.Context(), reservation.DefaultKeyspace.Events(scope), notice).Err())
 		}
 		if value(s.t, g, "seckill_soldout_invalidation_delay_seconds", "notice") == 0 {
 			return "no notice ends the hint"
@@ -398,7 +398,7 @@ func TestSoldOutNotice(t *testing.T) {
 			first, second := s.gateway(s.connect(), client.Options{}), s.gateway(s.connect(), client.Options{})
 			last := s.accept(first, "alice")
 			stacktest.Eventually(t, func() string {
-				if n := s.subscribers(last.Scope.EventsChannel()); n != 1 {
+				if n := s.subscribers(reservation.DefaultKeyspace.Events(last.Scope)); n != 1 {
 					return fmt.Sprintf("%d listen", n)
 				}
 				return ""

@@ -154,11 +154,11 @@ func TestOtherAnswers(t *testing.T) {
 	_, err = g.Reserve(ctx, client.Request{ActivityID: s.ActivityID, SKUID: "nothing", UserID: "a", RequestID: "q"})
 	refused(err, client.CodeNotOnSale)
 
-	s.must(s.rdb.HSet(ctx, first.Scope.MetaKey(), "state", "PAUSED").Err())
+	s.must(s.rdb.HSet(ctx, reservation.DefaultKeyspace.Meta(first.Scope), "state", "PAUSED").Err())
 	if r, err := g.Reserve(ctx, s.click("carol")); err != nil || r.Code != lua.ReserveActivityNotActive {
 		t.Errorf("paused: %+v, %v", r.ReserveReply, err)
 	}
-	s.must(s.rdb.HDel(ctx, first.Scope.MetaKey(), "state").Err())
+	s.must(s.rdb.HDel(ctx, reservation.DefaultKeyspace.Meta(first.Scope), "state").Err())
 	_, err = g.Reserve(ctx, s.click("dave"))
 	if e := busy(t, err, client.KindConfigMissing); e.OutcomeUnknown {
 		t.Errorf("%v: nothing is unknown", e)
@@ -183,7 +183,7 @@ func TestAcceptedIsOneRoundTrip(t *testing.T) {
 	if trips := counter.pipes.Load(); trips != 1 {
 		t.Errorf("%d round trips", trips)
 	}
-	stored, err := reservation.Parse(r.Scope, r.ReservationID, s.rdb.HGetAll(t.Context(), r.Scope.ReservationKey(r.ReservationID)).Val())
+	stored, err := reservation.Parse(r.Scope, r.ReservationID, s.rdb.HGetAll(t.Context(), reservation.DefaultKeyspace.Reservation(r.Scope, r.ReservationID)).Val())
 	s.must(err)
 	if diff := cmp.Diff(stored, r.Reservation); diff != "" {
 		t.Errorf("-stored +returned:\n%s", diff)
@@ -197,7 +197,7 @@ func TestMessage(t *testing.T) {
 	r := s.accept(s.gateway(s.connect(), client.Options{}), "alice")
 	key, body, err := r.Message()
 	s.must(err)
-	at, err := s.rdb.HGet(t.Context(), r.Scope.ReservationKey(r.ReservationID), "reserved_at_ms").Int64()
+	at, err := s.rdb.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(r.Scope, r.ReservationID), "reserved_at_ms").Int64()
 	s.must(err)
 	want := fmt.Sprintf(`{"schema_version":1,"message_id":"reserve-order:%[1]s:v1","reservation_id":"%[1]s","request_id":"q-alice",`+
 		`"activity_id":"%[2]s","sku_id":"sku","user_id":"alice","activity_version":1,"bucket_id":%[3]d,"reserved_at_ms":%[4]d}`,
@@ -430,7 +430,7 @@ func TestMarks(t *testing.T) {
 
 	unknown := s.accept(g, "bob")
 	s.must(g.MarkSendUnknown(ctx, unknown.Reservation, "send_timeout"))
-	score, err := s.rdb.ZScore(ctx, unknown.Scope.IndexKey(reservation.SendPending), unknown.ReservationID).Result()
+	score, err := s.rdb.ZScore(ctx, reservation.DefaultKeyspace.Index(unknown.Scope, reservation.SendPending), unknown.ReservationID).Result()
 	s.must(err)
 	if want := unknown.Reservation.ReservedAtMS + 60_000; s.status(unknown) != "SEND_UNKNOWN" || int64(score) != want {
 		t.Errorf("unknown: %s, next look at %.0f, want %d", s.status(unknown), score, want)
@@ -442,7 +442,7 @@ func TestMarks(t *testing.T) {
 	}
 
 	gone := s.accept(g, "carol")
-	s.must(s.rdb.Del(ctx, gone.Scope.ReservationKey(gone.ReservationID)).Err())
+	s.must(s.rdb.Del(ctx, reservation.DefaultKeyspace.Reservation(gone.Scope, gone.ReservationID)).Err())
 	s.must(g.MarkEnqueued(ctx, gone.Reservation, ""))
 	s.must(c.MarkOrderCreated(ctx, message(gone), "o-2"))
 
@@ -485,7 +485,7 @@ func TestVersionsRoll(t *testing.T) {
 				t.Errorf("without current_version: %v", err)
 			}
 			use := func(version string) {
-				s.must(s.rdb.Set(ctx, reservation.CurrentVersionKey(s.ActivityID), version, time.Hour).Err())
+				s.must(s.rdb.Set(ctx, reservation.DefaultKeyspace.CurrentVersion(s.ActivityID), version, time.Hour).Err())
 				s.must(catalog.Refresh(ctx, rdb))
 			}
 			use("1")
@@ -503,7 +503,7 @@ func TestVersionsRoll(t *testing.T) {
 				t.Errorf("the old version is still kept: %+v", hot)
 			}
 			s.must(catalog.Replace(s.Sale, next))
-			s.must(s.rdb.Set(ctx, reservation.CurrentVersionKey(s.ActivityID), "x", time.Hour).Err())
+			s.must(s.rdb.Set(ctx, reservation.DefaultKeyspace.CurrentVersion(s.ActivityID), "x", time.Hour).Err())
 			if err := catalog.Refresh(ctx, rdb); err == nil {
 				t.Error("a version that is no number was read")
 			}
@@ -533,7 +533,7 @@ func TestFollow(t *testing.T) {
 		catalog.Follow(ctx, s.rdb, 200*time.Millisecond, func(error) { failures.Add(1) }) // also each read's timeout
 	})
 	stacktest.Eventually(t, func() string { return map[bool]string{true: "", false: "no failure was told"}[failures.Load() > 0] })
-	s.must(s.rdb.Set(t.Context(), reservation.CurrentVersionKey(s.ActivityID), "2", time.Hour).Err())
+	s.must(s.rdb.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.ActivityID), "2", time.Hour).Err())
 	stacktest.Eventually(t, func() string {
 		if got, err := catalog.Sale(s.ActivityID, s.SKUID); err != nil || got.Version != 2 {
 			return fmt.Sprintf("%+v, %v", got, err)

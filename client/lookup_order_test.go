@@ -29,7 +29,7 @@ func TestALookupTakesTheNumberFromTheOrder(t *testing.T) {
 
 	for buyer, noted := range map[string]string{"same": "o-same", "empty": "", "temporary": "tmp-1", "lost": "o-same", "deleted": "o-deleted", "fenced": "o-fenced"} {
 		made[buyer] = s.accept(s.g, buyer)
-		s.must(s.rdb.HSet(ctx, made[buyer].Scope.ReservationKey(made[buyer].ReservationID), "status", "ORDER_CREATED", "order_id", noted).Err())
+		s.must(s.rdb.HSet(ctx, reservation.DefaultKeyspace.Reservation(made[buyer].Scope, made[buyer].ReservationID), "status", "ORDER_CREATED", "order_id", noted).Err())
 	}
 
 	for _, buyer := range []string{"same", "empty", "temporary", "deleted"} {
@@ -141,7 +141,7 @@ func TestARejectionWithoutAVersionKeepsThatOfItsReservation(t *testing.T) {
 			rejected := s.hold(version, buyer, "QUEUED")
 
 			if hashLost { // only the user key shows the version
-				s.must(s.rdb.Del(t.Context(), rejected.Scope.ReservationKey(rejected.ReservationID)).Err())
+				s.must(s.rdb.Del(t.Context(), reservation.DefaultKeyspace.Reservation(rejected.Scope, rejected.ReservationID)).Err())
 			}
 
 			_, err := s.owner.Exec(t.Context(), `SELECT seckill.reject_reservation($1, 'one order per buyer')`, rejected.ReservationID)

@@ -83,7 +83,7 @@ func (s *sale) setMeta(of client.Sale, fields ...any) {
 
 	for bucket := range of.Buckets {
 		scope := reservation.Scope{ActivityID: of.ActivityID, SKUID: of.SKUID, Version: of.Version, Bucket: bucket}
-		s.must(s.rdb.HSet(s.t.Context(), scope.MetaKey(), fields...).Err())
+		s.must(s.rdb.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(scope), fields...).Err())
 	}
 }
 

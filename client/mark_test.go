@@ -23,10 +23,10 @@ type shown struct {
 func (s *sale) shown(r client.Result) shown {
 	s.t.Helper()
 	ctx := s.t.Context()
-	hash, err := s.rdb.HGetAll(ctx, r.Scope.ReservationKey(r.ReservationID)).Result()
+	hash, err := s.rdb.HGetAll(ctx, reservation.DefaultKeyspace.Reservation(r.Scope, r.ReservationID)).Result()
 	s.must(err)
 	in := func(index reservation.Index) bool {
-		members, err := s.rdb.ZRange(ctx, r.Scope.IndexKey(index), 0, -1).Result()
+		members, err := s.rdb.ZRange(ctx, reservation.DefaultKeyspace.Index(r.Scope, index), 0, -1).Result()
 		s.must(err)
 		return slices.Contains(members, r.ReservationID)
 	}
@@ -183,7 +183,7 @@ func TestMarksRace(t *testing.T) {
 // sendAgain makes the Redis writes of a send by the daemon.
 // It records the send first, provided that the status is unchanged, and the outcome afterwards.
 func (s *sale) sendAgain(ctx context.Context, r client.Result) error {
-	status, err := s.rdb.HGet(ctx, r.Scope.ReservationKey(r.ReservationID), "status").Result()
+	status, err := s.rdb.HGet(ctx, reservation.DefaultKeyspace.Reservation(r.Scope, r.ReservationID), "status").Result()
 	if err != nil || !reservation.Status(status).Unsent() {
 		return err
 	}

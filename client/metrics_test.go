@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/metricstest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // hotPath lists the metrics that a gateway exports.
@@ -99,7 +100,7 @@ func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricF
 	})
 	s.wire.set(faultproxy.Faults{})
 
-	s.must(s.rdb.HIncrBy(ctx, last.Scope.StockKey(), "available", 5).Err())
+	s.must(s.rdb.HIncrBy(ctx, reservation.DefaultKeyspace.Stock(last.Scope), "available", 5).Err())
 	until("the SKU is not stopped", func() bool { reserve("dave", "q-dave"); return len(g.Stopped()) == 1 })
 
 	until("no second goes by", func() bool { // keeps the metrics, since a later read may show an idle second

@@ -229,7 +229,7 @@ func TestLookup(t *testing.T) {
 			}
 			s.must(s.c.MarkOrderCreated(ctx, m, "o-1"))
 			want(query("alice"), client.FromRedis, client.StateOrderCreated)
-			s.must(s.rdb.Del(ctx, r.Scope.ReservationKey(r.ReservationID)).Err())
+			s.must(s.rdb.Del(ctx, reservation.DefaultKeyspace.Reservation(r.Scope, r.ReservationID)).Err())
 			for _, q := range []client.Query{query("alice"), byID} {
 				if found := want(q, client.FromPostgres, client.StateOrderCreated); found.OrderID != "o-1" || found.Scope != r.Scope {
 					t.Errorf("%+v", found)
@@ -239,7 +239,7 @@ func TestLookup(t *testing.T) {
 
 			fenced, _ := s.sent("carol")
 			s.fence(fenced)
-			s.must(s.rdb.Del(ctx, fenced.Scope.ReservationKey(fenced.ReservationID)).Err())
+			s.must(s.rdb.Del(ctx, reservation.DefaultKeyspace.Reservation(fenced.Scope, fenced.ReservationID)).Err())
 			want(query("carol"), client.FromPostgres, client.StateReleasing)
 
 			released := s.accept(s.g, "dave")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestARolledBackOrderIsShownAsCancelled(t *testing.T) {
@@ -14,7 +15,7 @@ func TestARolledBackOrderIsShownAsCancelled(t *testing.T) {
 	withOrders := s.selling(0, client.Options{Orders: s.owner})
 
 	released := s.reach(0, "ann", client.StateReleased)
-	s.must(s.rdb.HSet(t.Context(), released.Scope.ReservationKey(released.ReservationID), "release_reason", "order_rolled_back").Err())
+	s.must(s.rdb.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(released.Scope, released.ReservationID), "release_reason", "order_rolled_back").Err())
 	s.wantLookup(s.selling(0, client.Options{}), "ann", client.StateOrderCancelled, "from Redis")
 	s.wantRetry(withOrders, "ann", client.StateOrderCancelled, "from Redis")
 

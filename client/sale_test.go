@@ -155,11 +155,11 @@ func (s *sale) must(err error) {
 
 func (s *sale) makeCurrent(version int64) {
 	s.t.Helper()
-	s.must(s.rdb.Set(s.t.Context(), reservation.CurrentVersionKey(s.ActivityID), version, time.Hour).Err())
+	s.must(s.rdb.Set(s.t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.ActivityID), version, time.Hour).Err())
 }
 
 func (s *sale) metaKey(bucket int64) string {
-	return reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version, Bucket: bucket}.MetaKey()
+	return reservation.DefaultKeyspace.Meta(reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version, Bucket: bucket})
 }
 
 // gateway makes a gateway for the sale. Its budget is generous unless o sets one.
@@ -203,9 +203,9 @@ func (s *sale) units() (available, reserved int64) {
 	s.t.Helper()
 	for bucket := range s.Buckets {
 		scope := reservation.Scope{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: s.Version, Bucket: bucket}
-		a, err := s.rdb.HGet(s.t.Context(), scope.StockKey(), "available").Int64()
+		a, err := s.rdb.HGet(s.t.Context(), reservation.DefaultKeyspace.Stock(scope), "available").Int64()
 		s.must(err)
-		r, err := s.rdb.HGet(s.t.Context(), scope.StockKey(), "reserved").Int64()
+		r, err := s.rdb.HGet(s.t.Context(), reservation.DefaultKeyspace.Stock(scope), "reserved").Int64()
 		s.must(err)
 		available, reserved = available+a, reserved+r
 	}
@@ -221,7 +221,7 @@ func (s *sale) wantUnits(available, reserved int64) {
 
 func (s *sale) status(r client.Result) string {
 	s.t.Helper()
-	status, err := s.rdb.HGet(s.t.Context(), r.Scope.ReservationKey(r.ReservationID), "status").Result()
+	status, err := s.rdb.HGet(s.t.Context(), reservation.DefaultKeyspace.Reservation(r.Scope, r.ReservationID), "status").Result()
 	s.must(err)
 	return status
 }

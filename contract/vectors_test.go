@@ -198,9 +198,9 @@ func scopes() (rows []any) {
 			"activity_id": s.ActivityID, "sku_id": s.SKUID, "activity_version": s.Version, "bucket_id": s.Bucket,
 			"user_id": user, "request_id": request, "reservation_id": id, "tag": s.Tag(),
 			"keys": object{
-				"meta": s.MetaKey(), "stock": s.StockKey(), "req": s.RequestKey(request), "user": s.UserKey(user), "resv": s.ReservationKey(id),
-				"send_pending": s.IndexKey(reservation.SendPending), "reservation_expiry": s.IndexKey(reservation.ReservationExpiry),
-				"soldout": s.SoldOutKey(), "events": s.EventsChannel(),
+				"meta": reservation.DefaultKeyspace.Meta(s), "stock": reservation.DefaultKeyspace.Stock(s), "req": reservation.DefaultKeyspace.Request(s, request), "user": reservation.DefaultKeyspace.User(s, user), "resv": reservation.DefaultKeyspace.Reservation(s, id),
+				"send_pending": reservation.DefaultKeyspace.Index(s, reservation.SendPending), "reservation_expiry": reservation.DefaultKeyspace.Index(s, reservation.ReservationExpiry),
+				"soldout": reservation.DefaultKeyspace.SoldOut(s), "events": reservation.DefaultKeyspace.Events(s),
 			},
 		})
 	}

@@ -60,7 +60,7 @@ func (c *breakable) owner(s reservation.Scope) (owner, other *devstack.Service) 
 	c.Helper()
 	masters, err := c.nodes.Masters(c.ctx())
 	c.must(err)
-	master, err := c.client.(*redis.ClusterClient).MasterForKey(c.ctx(), s.StockKey())
+	master, err := c.client.(*redis.ClusterClient).MasterForKey(c.ctx(), reservation.DefaultKeyspace.Stock(s))
 	c.must(err)
 	for _, svc := range masters {
 		if svc.Addr() == master.Options().Addr {
@@ -111,11 +111,11 @@ func (c *breakable) slotMigration() {
 	c.expectSends("before", n, 1)
 
 	_, other := c.owner(c.scope)
-	m, err := c.nodes.MoveSlot(c.ctx(), c.scope.StockKey(), other)
+	m, err := c.nodes.MoveSlot(c.ctx(), reservation.DefaultKeyspace.Stock(c.scope), other)
 	c.must(err)
 	var moved []string
 	for i := range n / 2 {
-		moved = append(moved, c.scope.ReservationKey(fmt.Sprintf("r%d", i)))
+		moved = append(moved, reservation.DefaultKeyspace.Reservation(c.scope, fmt.Sprintf("r%d", i)))
 	}
 	c.must(m.Keys(c.ctx(), moved...))
 	c.must(c.node(m.To).ScriptFlush(c.ctx()).Err()) // ASK leads to a node that does not know the script
@@ -172,7 +172,7 @@ func (c *breakable) fewReloads() {
 	}
 	c.reserved(reservation.StatusReserved)
 	crowd("before")
-	m, err := c.nodes.MoveSlot(c.ctx(), c.scope.StockKey(), other)
+	m, err := c.nodes.MoveSlot(c.ctx(), reservation.DefaultKeyspace.Stock(c.scope), other)
 	c.must(err)
 	c.must(m.Rest(c.ctx()))
 	fetches.Store(0)
@@ -185,7 +185,7 @@ func (c *breakable) fewReloads() {
 	c.must(m.Finish(c.ctx()))
 	crowd("MOVED")
 	waitFor(c.world, func() bool {
-		master, err := counting.(*redis.ClusterClient).MasterForKey(c.ctx(), c.scope.StockKey())
+		master, err := counting.(*redis.ClusterClient).MasterForKey(c.ctx(), reservation.DefaultKeyspace.Stock(c.scope))
 		crowd("afterwards")
 		return err == nil && master.Options().Addr == other.Addr()
 	})
@@ -215,7 +215,7 @@ func (c *breakable) slotNotServed() {
 	other.sale(10, 0)
 	owner, _ := c.owner(c.scope)
 	node := c.node(owner)
-	slot, err := node.ClusterKeySlot(c.ctx(), c.scope.StockKey()).Result()
+	slot, err := node.ClusterKeySlot(c.ctx(), reservation.DefaultKeyspace.Stock(c.scope)).Result()
 	c.must(err)
 	c.must(node.ClusterDelSlots(c.ctx(), int(slot)).Err())
 	b := c.runner.Batch()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAnIncompleteScopeGetsItsEndLast(t *testing.T) {
@@ -21,7 +22,9 @@ func TestAnIncompleteScopeGetsItsEndLast(t *testing.T) {
 			return b.SetTimes(w.scope, lua.SetTimesArgs{StartsAtMS: 5, EndsAtMS: w.until})
 		})
 	}
-	endedByTheShop := func(w *world) { w.must(w.client.HSet(w.ctx(), w.scope.MetaKey(), "ends_at_ms", w.until-5).Err()) }
+	endedByTheShop := func(w *world) {
+		w.must(w.client.HSet(w.ctx(), reservation.DefaultKeyspace.Meta(w.scope), "ends_at_ms", w.until-5).Err())
+	}
 	endsBeforeRetention := func(ms int64) func(*world, dump) {
 		return func(w *world, d dump) {
 			d.set(w, "meta", "ends_at_ms", strconv.FormatInt(w.until-ms, 10), "pending_ends_at_ms", "")

@@ -218,7 +218,7 @@ func TestErrorInsideAScript(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		key := stacktest.Scope(t).StockKey()
+		key := reservation.DefaultKeyspace.Stock(stacktest.Scope(t))
 		b := runner.Batch()
 		got := raw(b, "redis.call('SET', KEYS[1], 'x', 'PX', 60000) return {redis.call('HGET', KEYS[1], 'f')}", []string{key})
 		if err := b.Run(t.Context()); err != nil {
@@ -285,7 +285,7 @@ func TestNoRetryIsHonouredByTheLibrary(t *testing.T) {
 		t.Fatal(err)
 	}
 	executed := func(run func(key string)) int64 {
-		key := stacktest.Scope(t).StockKey()
+		key := reservation.DefaultKeyspace.Stock(stacktest.Scope(t))
 		defer direct.Del(t.Context(), key)
 		run(key)
 		n, err := direct.Get(t.Context(), key).Int64()

@@ -51,7 +51,7 @@ func ordered(a lua.ReserveArgs) bool { return a.RequestID[len(a.RequestID)-1] ==
 func (l *ledger) statuses() map[string]reservation.Status {
 	pipe, replies := l.client.Pipeline(), map[string]*redis.StringCmd{}
 	for id := range l.status {
-		replies[id] = pipe.HGet(l.ctx(), l.scope.ReservationKey(id), "status")
+		replies[id] = pipe.HGet(l.ctx(), reservation.DefaultKeyspace.Reservation(l.scope, id), "status")
 	}
 	if _, err := pipe.Exec(l.ctx()); err != nil && !errors.Is(err, redis.Nil) {
 		l.Fatal(err)
@@ -147,13 +147,13 @@ func (l *ledger) stepTransition() {
 		want = lua.TransitionNotFound
 	case from == target:
 		want = lua.TransitionIdempotent
-	case reservation.CanTransition(from, target):
+	case canTransition(from, target):
 		want = lua.TransitionUpdated
 	}
 	if got.Code != want || got.Current != from {
 		l.rt.Fatalf("%s from %q to %s: %+v, want %s", id, from, target, got, want)
 	}
-	l.expect(id, 0, reservation.CanTransition)
+	l.expect(id, 0, canTransition)
 }
 
 func (l *ledger) stepCompensate() {
@@ -267,7 +267,7 @@ func (l *ledger) stepWait() {
 
 func (l *ledger) stepMark() {
 	id, a := l.draw()
-	seen := l.text(l.scope.UserKey(a.UserID))
+	seen := l.text(reservation.DefaultKeyspace.User(l.scope, a.UserID))
 	got := reply(l.world, func(b *lua.Batch) *lua.Result[lua.MarkUserReply] {
 		return b.MarkUser(l.scope, lua.MarkUserArgs{ReservationID: id, UserID: a.UserID, Seen: ""})
 	})
@@ -284,7 +284,7 @@ func (l *ledger) stepLose() {
 	if l.status[id] == reservation.StatusReleased || l.status[id] == "" {
 		return
 	}
-	l.must(l.client.Del(l.ctx(), l.scope.ReservationKey(id)).Err())
+	l.must(l.client.Del(l.ctx(), reservation.DefaultKeyspace.Reservation(l.scope, id)).Err())
 	l.lost[id] = true
 	l.expect(id, 0, func(_, to reservation.Status) bool { return to == "" })
 }

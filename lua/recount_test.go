@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // stopped is a sale of 10 units that is paused, and whose invariant is broken.
 func stopped(pairs ...string) func(*world) {
 	return func(w *world) {
-		w.setHash(w.scope.MetaKey(), with(w.meta(), "state", "PAUSED"))
-		w.setHash(w.scope.StockKey(), with(fields{"initial": "10", "available": "7", "reserved": "1", "released_total": "4"}, pairs...))
+		w.setHash(reservation.DefaultKeyspace.Meta(w.scope), with(w.meta(), "state", "PAUSED"))
+		w.setHash(reservation.DefaultKeyspace.Stock(w.scope), with(fields{"initial": "10", "available": "7", "reserved": "1", "released_total": "4"}, pairs...))
 	}
 }
 

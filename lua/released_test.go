@@ -82,8 +82,8 @@ func (w *world) hotScripts() []hotScript {
 // hashes are the content of a sale with one new reservation.
 func (w *world) hashes() map[string]fields {
 	return map[string]fields{
-		w.scope.MetaKey(): w.meta(), w.scope.StockKey(): stockOf(9, 1), w.scope.RequestKey(request): {request: "0|r1|9|QUEUED|u1"},
-		w.scope.ReservationKey(rid): with(w.hash(reservation.StatusReserved), "order_id", ""),
+		reservation.DefaultKeyspace.Meta(w.scope): w.meta(), reservation.DefaultKeyspace.Stock(w.scope): stockOf(9, 1), reservation.DefaultKeyspace.Request(w.scope, request): {request: "0|r1|9|QUEUED|u1"},
+		reservation.DefaultKeyspace.Reservation(w.scope, rid): with(w.hash(reservation.StatusReserved), "order_id", ""),
 	}
 }
 
@@ -105,7 +105,7 @@ func (w *world) faults(script hotScript) (faults []change) {
 		}
 	}
 	for _, result := range []string{"15||0|SOLD_OUT|u1", "15||0|SOLD_OUT|u2", "15|r1|0|X|u1", "0||1|X|u1", "16||1|X|u1", "0|r1|-2|X|u1", "00|r1|-1|X|u1"} {
-		faults = append(faults, do("hset", w.scope.RequestKey(request), request, result))
+		faults = append(faults, do("hset", reservation.DefaultKeyspace.Request(w.scope, request), request, result))
 	}
 	for i := range len(script.argv) + 1 { // the last one is an argument too many
 		for _, value := range odd {
@@ -184,9 +184,9 @@ func (w *world) play(script hotScript, sha string, cases [][]change) (outcomes [
 		for key, content := range hashes {
 			pipe.HSet(ctx, key, content)
 		}
-		pipe.MSet(ctx, w.scope.UserKey(user), rid, w.scope.SoldOutKey(), "1")
-		pipe.Do(ctx, "zadd", w.scope.IndexKey(reservation.SendPending), w.base, rid)
-		pipe.Do(ctx, "zadd", w.scope.IndexKey(reservation.ReservationExpiry), w.base+60_000, rid, w.base, otherRID)
+		pipe.MSet(ctx, reservation.DefaultKeyspace.User(w.scope, user), rid, reservation.DefaultKeyspace.SoldOut(w.scope), "1")
+		pipe.Do(ctx, "zadd", reservation.DefaultKeyspace.Index(w.scope, reservation.SendPending), w.base, rid)
+		pipe.Do(ctx, "zadd", reservation.DefaultKeyspace.Index(w.scope, reservation.ReservationExpiry), w.base+60_000, rid, w.base, otherRID)
 		for _, key := range keys {
 			pipe.Do(ctx, "pexpireat", key, w.until)
 		}

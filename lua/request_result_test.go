@@ -22,7 +22,7 @@ func TestKeptResultsAsParsed(t *testing.T) {
 		for _, value := range values {
 			w := w.fresh()
 			w.sale(10, 0)
-			w.setHash(w.scope.RequestKey(request), fields{request: value})
+			w.setHash(reservation.DefaultKeyspace.Request(w.scope, request), fields{request: value})
 			parsed, err := reservation.ParseRequestResult(value)
 
 			reply := w.reserve(w.reserveArgs())

@@ -32,10 +32,10 @@ func TestReserveAccepted(t *testing.T) {
 		hash := w.hash(reservation.StatusReserved)
 		same(w, "reservation", after["resv:r1"].(dumped).Content, any(with(hash,
 			"reserved_at_ms", itoa(w.base), "updated_at_ms", itoa(w.base))))
-		sameText(w, "marker", w.text(w.scope.UserKey(user)), rid)
+		sameText(w, "marker", w.text(reservation.DefaultKeyspace.User(w.scope, user)), rid)
 		sameText(w, "send_pending", w.score(reservation.SendPending, rid), w.base)
 		sameText(w, "reservation_expiry", w.score(reservation.ReservationExpiry, rid), w.base+60_000)
-		sameText(w, "kept result", w.field(w.scope.RequestKey(request), request), "0|r1|1|QUEUED|u1")
+		sameText(w, "kept result", w.field(reservation.DefaultKeyspace.Request(w.scope, request), request), "0|r1|1|QUEUED|u1")
 		if _, there := after["soldout"]; there {
 			w.Error("soldout is set with one unit left")
 		}
@@ -48,9 +48,9 @@ func TestReserveAccepted(t *testing.T) {
 
 		last := w.reserveArgs()
 		last.RequestID, last.ReservationID, last.UserID = "q2", otherRID, "u2"
-		w.keys = append(w.keys, w.scope.RequestKey("q2"))
+		w.keys = append(w.keys, reservation.DefaultKeyspace.Request(w.scope, "q2"))
 		same(w, "last unit", w.reserve(last), lua.ReserveReply{ReservationID: otherRID, Remaining: 0, Status: "QUEUED"})
-		sameText(w, "soldout", w.text(w.scope.SoldOutKey()), "1")
+		sameText(w, "soldout", w.text(reservation.DefaultKeyspace.SoldOut(w.scope)), "1")
 		w.allExpireAtRetention()
 	})
 }
@@ -84,7 +84,7 @@ func dropField(key func(reservation.Scope) string, name string) func(*world, *lu
 func kept(value string) func(*world, *lua.ReserveArgs) {
 	return func(w *world, _ *lua.ReserveArgs) {
 		w.Helper()
-		w.setHash(w.scope.RequestKey(request), fields{request: value})
+		w.setHash(reservation.DefaultKeyspace.Request(w.scope, request), fields{request: value})
 	}
 }
 
@@ -96,7 +96,7 @@ var reserveFaults = []reserveFault{
 		refusal(lua.ReserveBadArgument, "BAD_ARGUMENT", -1),
 	},
 	{
-		"wrong type", "", func(w *world, _ *lua.ReserveArgs) { w.spoil(w.scope.SoldOutKey()) },
+		"wrong type", "", func(w *world, _ *lua.ReserveArgs) { w.spoil(reservation.DefaultKeyspace.SoldOut(w.scope)) },
 		refusal(lua.ReserveInvariantViolation, "WRONG_TYPE", -1),
 	},
 
@@ -114,59 +114,61 @@ var reserveFaults = []reserveFault{
 	},
 
 	{
-		"meta incomplete", "", dropField(reservation.Scope.MetaKey, "schema_version"),
+		"meta incomplete", "", dropField(reservation.DefaultKeyspace.Meta, "schema_version"),
 		refusal(lua.ReserveConfigMissing, "CONFIG_MISSING", -1),
 	},
 	{
-		"meta of another scope", "", setField(reservation.Scope.MetaKey, "sku_id", "other"),
+		"meta of another scope", "", setField(reservation.DefaultKeyspace.Meta, "sku_id", "other"),
 		refusal(lua.ReserveInvariantViolation, "META_SCOPE_MISMATCH", -1),
 	},
 	{
-		"invalid meta time", "", setField(reservation.Scope.MetaKey, "retention_until_ms", "soon"),
+		"invalid meta time", "", setField(reservation.DefaultKeyspace.Meta, "retention_until_ms", "soon"),
 		refusal(lua.ReserveInvariantViolation, "INVALID_META_TIME", -1),
 	},
 
 	{"reservation of another request", "hash", func(w *world, _ *lua.ReserveArgs) {
-		w.setHash(w.scope.ReservationKey(rid), with(w.hash(reservation.StatusEnqueued), "request_id", "q9"))
+		w.setHash(reservation.DefaultKeyspace.Reservation(w.scope, rid), with(w.hash(reservation.StatusEnqueued), "request_id", "q9"))
 	}, refusal(lua.ReserveReservationIDConflict, "RESERVATION_ID_CONFLICT", -1)},
 	{"reservation is there", "hash", func(w *world, _ *lua.ReserveArgs) {
-		w.setHash(w.scope.ReservationKey(rid), w.hash(reservation.StatusEnqueued))
+		w.setHash(reservation.DefaultKeyspace.Reservation(w.scope, rid), w.hash(reservation.StatusEnqueued))
 	}, lua.ReserveReply{ReservationID: rid, Remaining: -1, Status: "ENQUEUED", Replay: true}},
 
 	{
-		"user marker", "", func(w *world, _ *lua.ReserveArgs) { w.setText(w.scope.UserKey(user), otherRID) },
+		"user marker", "", func(w *world, _ *lua.ReserveArgs) {
+			w.setText(reservation.DefaultKeyspace.User(w.scope, user), otherRID)
+		},
 		lua.ReserveReply{Code: lua.ReserveUserAlreadyReserved, ReservationID: otherRID, Remaining: 10, Status: "USER_ALREADY_RESERVED"},
 	},
 	{
-		"version", "", setField(reservation.Scope.MetaKey, "version", "8"),
+		"version", "", setField(reservation.DefaultKeyspace.Meta, "version", "8"),
 		refusal(lua.ReserveVersionMismatch, "VERSION_MISMATCH", 10),
 	},
 	{"not started", "time", func(w *world, _ *lua.ReserveArgs) {
-		setField(reservation.Scope.MetaKey, "starts_at_ms", itoa(w.base+1))(w, nil)
+		setField(reservation.DefaultKeyspace.Meta, "starts_at_ms", itoa(w.base+1))(w, nil)
 	}, refusal(lua.ReserveActivityNotStarted, "ACTIVITY_NOT_STARTED", 10)},
 	{"ended", "time", func(w *world, _ *lua.ReserveArgs) {
-		setField(reservation.Scope.MetaKey, "ends_at_ms", itoa(w.base))(w, nil)
+		setField(reservation.DefaultKeyspace.Meta, "ends_at_ms", itoa(w.base))(w, nil)
 	}, refusal(lua.ReserveActivityEnded, "ACTIVITY_ENDED", 10)},
 	{
-		"not active", "", setField(reservation.Scope.MetaKey, "state", "PAUSED"),
+		"not active", "", setField(reservation.DefaultKeyspace.Meta, "state", "PAUSED"),
 		refusal(lua.ReserveActivityNotActive, "ACTIVITY_NOT_ACTIVE", 10),
 	},
 
 	{
-		"stock incomplete", "", dropField(reservation.Scope.StockKey, "reserved"),
+		"stock incomplete", "", dropField(reservation.DefaultKeyspace.Stock, "reserved"),
 		refusal(lua.ReserveConfigMissing, "STOCK_CONFIG_MISSING", -1),
 	},
 	{
-		"stock not a number", "", setField(reservation.Scope.StockKey, "released_total", "none"),
+		"stock not a number", "", setField(reservation.DefaultKeyspace.Stock, "released_total", "none"),
 		refusal(lua.ReserveInvariantViolation, "WRONG_TYPE", -1),
 	},
 	{
-		"stock inconsistent", "", setField(reservation.Scope.StockKey, "initial", "11"),
+		"stock inconsistent", "", setField(reservation.DefaultKeyspace.Stock, "initial", "11"),
 		refusal(lua.ReserveInvariantViolation, "STOCK_INVARIANT_VIOLATION", 10),
 	},
 	{"sold out", "", func(w *world, _ *lua.ReserveArgs) {
 		// initial is left alone, so that combined with "stock inconsistent" the sum is still wrong: 0 + 10 against 11.
-		w.must(w.client.HSet(w.ctx(), w.scope.StockKey(), "available", 0, "reserved", 10).Err())
+		w.must(w.client.HSet(w.ctx(), reservation.DefaultKeyspace.Stock(w.scope), "available", 0, "reserved", 10).Err())
 	}, refusal(lua.ReserveSoldOut, "SOLD_OUT", 0)},
 	{
 		"time to live too long", "", func(w *world, a *lua.ReserveArgs) { a.TTLMS = w.until - w.base },
@@ -188,7 +190,7 @@ func (w *world) expectReserve(a lua.ReserveArgs, want lua.ReserveReply) {
 	rebuilt := want.Code == lua.ReserveAccepted && want.Replay
 	if isFinal(want) || rebuilt {
 		kept := itoa(int64(want.Code)) + "|" + want.ReservationID + "|" + itoa(want.Remaining) + "|" + want.Status + "|" + user
-		shard := w.scope.RequestKey(request)
+		shard := reservation.DefaultKeyspace.Request(w.scope, request)
 		suffix := shard[len("seckill:{"+w.scope.Tag()+"}:"):]
 		before[suffix] = dumped{Type: "hash", ExpireAt: w.until, Content: fields{request: kept}}
 	}
@@ -297,8 +299,8 @@ func TestReserveNeverExpiresIntoThePast(t *testing.T) {
 			"sign":                    {"starts_at_ms": "+10"},
 			"number with a line feed": {"starts_at_ms": "10\n"},
 		} {
-			w.setHash(w.scope.MetaKey(), w.meta())
-			w.must(w.client.HSet(w.ctx(), w.scope.MetaKey(), set).Err())
+			w.setHash(reservation.DefaultKeyspace.Meta(w.scope), w.meta())
+			w.must(w.client.HSet(w.ctx(), reservation.DefaultKeyspace.Meta(w.scope), set).Err())
 			for _, now := range []int64{0, 1500, w.base} {
 				a := w.reserveArgs()
 				a.NowMS = now
@@ -321,7 +323,7 @@ func TestReserveKeptResults(t *testing.T) {
 	onEach(t, func(w *world) {
 		w.sale(10, 0)
 		for _, value := range corrupted {
-			w.setHash(w.scope.RequestKey(request), fields{request: value})
+			w.setHash(reservation.DefaultKeyspace.Request(w.scope, request), fields{request: value})
 			w.unchanged(func() {
 				got := w.reserve(w.reserveArgs())
 				want := refusal(lua.ReserveInvariantViolation, "CORRUPTED_REQUEST_RESULT", -1)
@@ -338,8 +340,8 @@ func TestReserveRemainingWithoutStock(t *testing.T) {
 	onEach(t, func(w *world) {
 		for _, stock := range []fields{nil, {"available": "-1"}, {"available": "many"}} {
 			w := w.fresh()
-			w.setHash(w.scope.MetaKey(), with(w.meta(), "state", "PREPARED"))
-			w.setHash(w.scope.StockKey(), stock)
+			w.setHash(reservation.DefaultKeyspace.Meta(w.scope), with(w.meta(), "state", "PREPARED"))
+			w.setHash(reservation.DefaultKeyspace.Stock(w.scope), stock)
 			w.expectReserve(w.reserveArgs(), refusal(lua.ReserveActivityNotActive, "ACTIVITY_NOT_ACTIVE", -1))
 			same(w, "replay", w.reserve(w.reserveArgs()), lua.ReserveReply{
 				Code: lua.ReserveActivityNotActive, Status: "ACTIVITY_NOT_ACTIVE", Remaining: -1, Replay: true,

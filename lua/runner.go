@@ -47,9 +47,6 @@ type Runner struct {
 // Option changes a setting of a [Runner].
 type Option func(*Runner)
 
-// WithPipeline sets how many calls go into one pipeline at most (256).
-func WithPipeline(calls int) Option { return func(r *Runner) { r.pipeline = max(calls, 1) } }
-
 // WithInFlight sets how many pipelines, over all batches, may be in flight to one node (4).
 func WithInFlight(pipelines int) Option { return func(r *Runner) { r.inFlight = max(pipelines, 1) } }
 

@@ -117,7 +117,7 @@ func (w *world) numbered(i int) lua.ReserveArgs {
 func TestOneBadItemNeverFailsThePage(t *testing.T) {
 	onEach(t, func(w *world) {
 		scopes := manyScopes(w, 12)
-		scopes[5].spoil(scopes[5].scope.IndexKey(reservation.SendPending))
+		scopes[5].spoil(reservation.DefaultKeyspace.Index(scopes[5].scope, reservation.SendPending))
 		runner := newRunner(w.T, w.client, lua.WithPipeline(7), lua.WithInFlight(2))
 		b := runner.Batch()
 		var accepted []*lua.Result[lua.ReserveReply]

@@ -63,7 +63,7 @@ func (w *world) forget() {
 	w.Helper()
 	pipe := w.client.Pipeline()
 	for shard := range reservation.RequestShards {
-		pipe.Unlink(w.ctx(), w.scope.RequestShardKey(shard))
+		pipe.Unlink(w.ctx(), reservation.DefaultKeyspace.RequestShard(w.scope, shard))
 	}
 	for _, key := range w.keys {
 		pipe.Unlink(w.ctx(), key)

@@ -70,7 +70,7 @@ func resv(pairs ...string) func(*world) {
 	return func(w *world) {
 		w.Helper()
 		for i := 0; i < len(pairs); i += 2 {
-			w.must(w.client.HSet(w.ctx(), w.scope.ReservationKey(rid), pairs[i], pairs[i+1]).Err())
+			w.must(w.client.HSet(w.ctx(), reservation.DefaultKeyspace.Reservation(w.scope, rid), pairs[i], pairs[i+1]).Err())
 		}
 	}
 }
@@ -79,7 +79,7 @@ func stock(pairs ...string) func(*world) {
 	return func(w *world) {
 		w.Helper()
 		for i := 0; i < len(pairs); i += 2 {
-			w.must(w.client.HSet(w.ctx(), w.scope.StockKey(), pairs[i], pairs[i+1]).Err())
+			w.must(w.client.HSet(w.ctx(), reservation.DefaultKeyspace.Stock(w.scope), pairs[i], pairs[i+1]).Err())
 		}
 	}
 }
@@ -88,17 +88,17 @@ func noKey(key func(*world) string) func(*world) {
 	return func(w *world) { w.Helper(); w.must(w.client.Del(w.ctx(), key(w)).Err()) }
 }
 
-func hashKey(w *world) string   { return w.scope.ReservationKey(rid) }
-func stockKey(w *world) string  { return w.scope.StockKey() }
-func metaKey(w *world) string   { return w.scope.MetaKey() }
-func markerKey(w *world) string { return w.scope.UserKey(user) }
-func shardKey(w *world) string  { return w.scope.RequestKey(request) }
+func hashKey(w *world) string   { return reservation.DefaultKeyspace.Reservation(w.scope, rid) }
+func stockKey(w *world) string  { return reservation.DefaultKeyspace.Stock(w.scope) }
+func metaKey(w *world) string   { return reservation.DefaultKeyspace.Meta(w.scope) }
+func markerKey(w *world) string { return reservation.DefaultKeyspace.User(w.scope, user) }
+func shardKey(w *world) string  { return reservation.DefaultKeyspace.Request(w.scope, request) }
 func pendingKey(w *world) string {
-	return w.scope.IndexKey(reservation.SendPending)
+	return reservation.DefaultKeyspace.Index(w.scope, reservation.SendPending)
 }
 
 func expiryKey(w *world) string {
-	return w.scope.IndexKey(reservation.ReservationExpiry)
+	return reservation.DefaultKeyspace.Index(w.scope, reservation.ReservationExpiry)
 }
 
 // set changes fields of a hash in a dump, or makes it.
@@ -229,7 +229,7 @@ func TestTransition(t *testing.T) {
 	// every pair of statuses against the state machine of package reservation
 	for _, from := range reservation.Statuses {
 		for _, target := range reservation.Statuses {
-			if from == target || reservation.CanTransition(from, target) {
+			if from == target || canTransition(from, target) {
 				continue
 			}
 			cases = append(cases, scriptCase{
@@ -243,7 +243,7 @@ func TestTransition(t *testing.T) {
 		onEach(t, func(w *world) {
 			for _, from := range reservation.Statuses {
 				for _, target := range reservation.Statuses {
-					if !reservation.CanTransition(from, target) {
+					if !canTransition(from, target) {
 						continue
 					}
 					w := w.fresh()
@@ -278,7 +278,7 @@ func TestCompensate(t *testing.T) {
 			}
 		}
 	}
-	soldOut := func(w *world) { w.setText(w.scope.SoldOutKey(), "1") }
+	soldOut := func(w *world) { w.setText(reservation.DefaultKeyspace.SoldOut(w.scope), "1") }
 	leftover := func(w *world) { w.setMember(reservation.SendPending, rid, 1) }
 	runCases(t, []scriptCase{
 		{"RELEASE_PENDING", then(in(pending), soldOut, leftover), run, answer(0, 10, true, released), gone(true)},
@@ -572,7 +572,7 @@ func TestSnapshot(t *testing.T) {
 		sameText(w, "released_total", shot(w).ReleasedTotal, none)
 		// A score that no script would write is reported as the nearest valid time.
 		odd := func(index reservation.Index, score float64) {
-			w.must(w.client.ZAdd(w.ctx(), w.scope.IndexKey(index), redis.Z{Score: score, Member: "odd"}).Err())
+			w.must(w.client.ZAdd(w.ctx(), reservation.DefaultKeyspace.Index(w.scope, index), redis.Z{Score: score, Member: "odd"}).Err())
 		}
 		odd(reservation.SendPending, -1.5)
 		odd(reservation.ReservationExpiry, math.Inf(-1))
@@ -580,3 +580,6 @@ func TestSnapshot(t *testing.T) {
 		sameText(w, "infinite score", shot(w).ExpiryOldestMS, 0)
 	})
 }
+
+// canTransition reports whether one step leads from one status to another.
+func canTransition(from, to reservation.Status) bool { return len(reservation.Path(from, to)) == 1 }

@@ -101,9 +101,9 @@ func (w *world) fresh() *world { return w.on(w.T) }
 func (w *world) track() {
 	s := w.scope
 	w.keys = []string{
-		s.MetaKey(), s.StockKey(), s.RequestKey(request), s.UserKey(user), s.ReservationKey(rid),
-		s.IndexKey(reservation.SendPending), s.IndexKey(reservation.ReservationExpiry), s.SoldOutKey(),
-		s.UserKey("u2"), s.ReservationKey(otherRID), s.TransferKey(transfer),
+		reservation.DefaultKeyspace.Meta(s), reservation.DefaultKeyspace.Stock(s), reservation.DefaultKeyspace.Request(s, request), reservation.DefaultKeyspace.User(s, user), reservation.DefaultKeyspace.Reservation(s, rid),
+		reservation.DefaultKeyspace.Index(s, reservation.SendPending), reservation.DefaultKeyspace.Index(s, reservation.ReservationExpiry), reservation.DefaultKeyspace.SoldOut(s),
+		reservation.DefaultKeyspace.User(s, "u2"), reservation.DefaultKeyspace.Reservation(s, otherRID), reservation.DefaultKeyspace.Transfer(s, transfer),
 	}
 }
 
@@ -172,7 +172,7 @@ func (w *world) setText(key, value string) {
 
 func (w *world) setMember(index reservation.Index, id string, score int64) {
 	w.Helper()
-	key := w.scope.IndexKey(index)
+	key := reservation.DefaultKeyspace.Index(w.scope, index)
 	w.must(w.client.ZAdd(w.ctx(), key, redis.Z{Score: float64(score), Member: id}).Err())
 	w.expire(key)
 }
@@ -193,17 +193,17 @@ func (w *world) spoil(key string) {
 // sale opens a running sale in the scope.
 func (w *world) sale(available, reserved int64) {
 	w.Helper()
-	w.setHash(w.scope.MetaKey(), w.meta())
-	w.setHash(w.scope.StockKey(), stockOf(available, reserved))
+	w.setHash(reservation.DefaultKeyspace.Meta(w.scope), w.meta())
+	w.setHash(reservation.DefaultKeyspace.Stock(w.scope), stockOf(available, reserved))
 }
 
 // reserved opens a sale with one reservation in the given status, as the scripts would leave it.
 func (w *world) reserved(status reservation.Status) {
 	w.Helper()
 	w.sale(9, 1)
-	w.setHash(w.scope.ReservationKey(rid), w.hash(status))
-	w.setText(w.scope.UserKey(user), rid)
-	w.setHash(w.scope.RequestKey(request), fields{request: "0|r1|9|QUEUED|u1"})
+	w.setHash(reservation.DefaultKeyspace.Reservation(w.scope, rid), w.hash(status))
+	w.setText(reservation.DefaultKeyspace.User(w.scope, user), rid)
+	w.setHash(reservation.DefaultKeyspace.Request(w.scope, request), fields{request: "0|r1|9|QUEUED|u1"})
 	if status.Unsent() {
 		w.setMember(reservation.SendPending, rid, w.base)
 	}
@@ -291,7 +291,7 @@ func (w *world) field(key, name string) string {
 
 func (w *world) score(index reservation.Index, id string) string {
 	w.Helper()
-	score, err := w.client.ZScore(w.ctx(), w.scope.IndexKey(index), id).Result()
+	score, err := w.client.ZScore(w.ctx(), reservation.DefaultKeyspace.Index(w.scope, index), id).Result()
 	if errors.Is(err, redis.Nil) {
 		return "none"
 	}

@@ -8,9 +8,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
-func transferKey(w *world) string { return w.scope.TransferKey(transfer) }
+func transferKey(w *world) string { return reservation.DefaultKeyspace.Transfer(w.scope, transfer) }
 
 // marks writes the scope's marker of the transfer.
 func marks(leg lua.TransferLeg, amount int64) func(*world) {
@@ -199,7 +200,7 @@ func (l *legs) sell() {
 	}
 	l.available--
 	l.reserved++
-	l.setHash(l.scope.StockKey(), stockOf(l.available, l.reserved))
+	l.setHash(reservation.DefaultKeyspace.Stock(l.scope), stockOf(l.available, l.reserved))
 }
 
 func (l *legs) out(to int64, partial bool) {

@@ -31,7 +31,7 @@ func try[A, R any](add func(*lua.Batch, reservation.Scope, A) *lua.Result[R], ar
 	}
 }
 
-func soldOutKey(w *world) string { return w.scope.SoldOutKey() }
+func soldOutKey(w *world) string { return reservation.DefaultKeyspace.SoldOut(w.scope) }
 
 func subjects() []subject {
 	type key = func(*world) string

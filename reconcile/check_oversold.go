@@ -20,7 +20,7 @@ func oversoldVersions(k *skuReading) (out []contradiction) {
 		}
 		judged[chain.Last().Number] = true
 		chain.Find(v.Number).Units = k.total(v)
-		if at := k.mostSold(v); at != nil && chain.Room() < 0 {
+		if at := k.bestSelling(v); at != nil && chain.Room() < 0 {
 			c := oversold(chain, at)
 			c.noTask = slices.ContainsFunc(k.SKU.Versions, func(later stockcount.Version) bool {
 				return later.Number == chain.Last().Number && !k.isSelected(later)
@@ -42,8 +42,8 @@ func (k *skuReading) isAbandoned(v stockcount.Version) bool {
 	})
 }
 
-// mostSold returns the bucket that sold most beyond its part, or nil unless every bucket was counted or is abandoned.
-func (k *skuReading) mostSold(v stockcount.Version) (at *scopeReading) {
+// bestSelling returns the bucket that sold most beyond its part, or nil unless every bucket was counted or is abandoned.
+func (k *skuReading) bestSelling(v stockcount.Version) (at *scopeReading) {
 	if int64(len(v.Buckets)) != v.Count {
 		return nil
 	}

@@ -328,7 +328,8 @@ func (p *setPass) suspectAgain(s Suspect) {
 	scope := s.Scope.Reservation()
 	of := suspects{query: stockcount.MemberQuery{Ref: reservation.Ref{Scope: scope, ID: s.ReservationID}, UserID: s.UserID, RequestID: s.RequestID}, open: map[aspect]*streak{}}
 	if s.ReservationID == "" {
-		of.query, of.result = stockcount.MemberQuery{}, RequestResult{Scope: scope, Shard: s.Shard, RequestID: s.RequestID}
+		of.query = stockcount.MemberQuery{}
+		of.result = RequestResult{Scope: scope, Shard: s.Shard, RequestID: s.RequestID}
 	}
 	for _, o := range s.Open {
 		of.open[aspect{o.Check, o.Subject}] = newStreak(contradiction{check: o.Check, scope: scope, subject: o.Subject, cause: o.Cause})

@@ -54,9 +54,9 @@ func TestStoppedPassIsContinued(t *testing.T) {
 		s.lose(all[i], false)
 	}
 	for _, i := range []int{650, 899} {
-		s.do("zrem", all[i].scope.IndexKey(reservation.ReservationExpiry), all[i].id)
+		s.do("zrem", reservation.DefaultKeyspace.Index(all[i].scope, reservation.ReservationExpiry), all[i].id)
 	}
-	s.do("hset", all[700].scope.RequestKey("alien"), "alien", "nonsense")
+	s.do("hset", reservation.DefaultKeyspace.Request(all[700].scope, "alien"), "alien", "nonsense")
 	whole := s.deep()
 	total := looking(&whole, 0, nil)
 	want := s.run(whole)
@@ -143,7 +143,7 @@ func TestEveryCheckpointOfManySKUsCanBeContinued(t *testing.T) {
 		other.order(all[:25]...)
 		other.finish(all[:25]...)
 		other.lose(all[i], false)
-		other.do("zrem", all[29].scope.IndexKey(reservation.ReservationExpiry), all[29].id)
+		other.do("zrem", reservation.DefaultKeyspace.Index(all[29].scope, reservation.ReservationExpiry), all[29].id)
 	}
 	options := func() reconcile.Options {
 		o := s.deep()
@@ -230,7 +230,7 @@ func TestContinuedPassOnAnotherServer(t *testing.T) {
 	s.order(all[:30]...)
 	s.finish(all[:30]...)
 	s.lose(all[0], false)
-	s.do("zrem", all[35].scope.IndexKey(reservation.ReservationExpiry), all[35].id)
+	s.do("zrem", reservation.DefaultKeyspace.Index(all[35].scope, reservation.ReservationExpiry), all[35].id)
 	scope := s.scopes[0]
 	o := s.deep()
 	o.Checks = []string{reconcile.CheckLostReservation, reconcile.CheckUnindexedReservation}

@@ -180,12 +180,12 @@ func TestMissingTTLOfEveryKind(t *testing.T) {
 		t.Helper()
 		all := settled(t, s)
 		b, scope := all[40], s.scopes[0]
-		s.do("set", scope.SoldOutKey(), "0", "PX", 100_000_000)
+		s.do("set", reservation.DefaultKeyspace.SoldOut(scope), "0", "PX", 100_000_000)
 		clean(t, s, "before")
 		for name, key := range map[string]string{
-			"meta": scope.MetaKey(), "stock": scope.StockKey(), "soldout": scope.SoldOutKey(),
-			"send_pending": scope.IndexKey(reservation.SendPending), "reservation_expiry": scope.IndexKey(reservation.ReservationExpiry),
-			"request shard": scope.RequestKey(b.user), "reservation": scope.ReservationKey(b.id), "user marker": scope.UserKey(b.user),
+			"meta": reservation.DefaultKeyspace.Meta(scope), "stock": reservation.DefaultKeyspace.Stock(scope), "soldout": reservation.DefaultKeyspace.SoldOut(scope),
+			"send_pending": reservation.DefaultKeyspace.Index(scope, reservation.SendPending), "reservation_expiry": reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry),
+			"request shard": reservation.DefaultKeyspace.Request(scope, b.user), "reservation": reservation.DefaultKeyspace.Reservation(scope, b.id), "user marker": reservation.DefaultKeyspace.User(scope, b.user),
 		} {
 			left := s.redis.PTTL(t.Context(), key).Val()
 			s.do("persist", key)
@@ -202,8 +202,8 @@ func TestMissingTTLOfEveryKind(t *testing.T) {
 			}
 			s.do("pexpire", key, left.Milliseconds())
 		}
-		s.do("persist", scope.ReservationKey(b.id))
-		s.do("persist", scope.UserKey(b.user))
+		s.do("persist", reservation.DefaultKeyspace.Reservation(scope, b.id))
+		s.do("persist", reservation.DefaultKeyspace.User(scope, b.user))
 		if f := only(t, s.run(s.deep()), b.id); strings.Count(f.Message, "seckill:") != 2 {
 			t.Errorf("both of a reservation: %+v", f)
 		}
@@ -221,16 +221,16 @@ func TestCancelledOrdersOrphanTakesNoUnit(t *testing.T) {
 	s.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE reservation_id = ANY ($1)`, []string{orphan.id, gone.id})
 	s.lose(orphan, false) // its index members, request and marker are left
 	s.lose(gone, true)    // all of it was undone
-	stock := s.redis.HGetAll(t.Context(), s.scopes[0].StockKey()).Val()
+	stock := s.redis.HGetAll(t.Context(), reservation.DefaultKeyspace.Stock(s.scopes[0])).Val()
 	r := s.run(s.repairing(0))
 	wantStates(t, r, reconcile.VerdictConsistent, map[string]int{"lost_reservation done": 1, "cancelled_order_holds_stock none": 1})
-	if diff := cmp.Diff(stock, s.redis.HGetAll(t.Context(), s.scopes[0].StockKey()).Val()); diff != "" {
+	if diff := cmp.Diff(stock, s.redis.HGetAll(t.Context(), reservation.DefaultKeyspace.Stock(s.scopes[0])).Val()); diff != "" {
 		t.Errorf("stock moved:\n%s", diff)
 	}
-	if status := s.redis.HGet(t.Context(), s.scopes[0].ReservationKey(orphan.id), "status").Val(); status != "ORDER_CREATED" {
+	if status := s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scopes[0], orphan.id), "status").Val(); status != "ORDER_CREATED" {
 		t.Errorf("the orphan is %q", status)
 	}
-	if n := s.redis.Exists(t.Context(), s.scopes[0].ReservationKey(gone.id)).Val(); n != 0 {
+	if n := s.redis.Exists(t.Context(), reservation.DefaultKeyspace.Reservation(s.scopes[0], gone.id)).Val(); n != 0 {
 		t.Error("a reservation was restored whose unit is not deducted")
 	}
 }

@@ -91,8 +91,8 @@ func TestSKUsShowTheSameTogetherAndAlone(t *testing.T) {
 		"leaked":    func(s *sale, b booking) { s.leak(b.scope, 2) },
 		"lost":      func(s *sale, b booking) { s.lose(b, true) },
 		"undecided": func(s *sale, _ booking) { s.order(s.reserve(2)[0]) },
-		"no-field":  func(s *sale, b booking) { s.do("hdel", b.scope.MetaKey(), "ends_at_ms") },
-		"bad-sum":   func(s *sale, b booking) { s.do("hincrby", b.scope.StockKey(), "available", 1) },
+		"no-field":  func(s *sale, b booking) { s.do("hdel", reservation.DefaultKeyspace.Meta(b.scope), "ends_at_ms") },
+		"bad-sum":   func(s *sale, b booking) { s.do("hincrby", reservation.DefaultKeyspace.Stock(b.scope), "available", 1) },
 		"cancelled": func(s *sale, b booking) {
 			s.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE reservation_id = $1`, b.id)
 		},
@@ -104,7 +104,7 @@ func TestSKUsShowTheSameTogetherAndAlone(t *testing.T) {
 		"stray-version": func(s *sale, b booking) {
 			b.scope.Version++
 			saletest.Provision(t, s.stocks.Writer(), b.scope, 1)
-			s.do("set", reservation.CurrentVersionKey(b.scope.ActivityID), b.scope.Version)
+			s.do("set", reservation.DefaultKeyspace.CurrentVersion(b.scope.ActivityID), b.scope.Version)
 		},
 	} {
 		other := s.beside(func(scope *reservation.Scope) { scope.SKUID = name })

@@ -131,7 +131,8 @@ func (r memberReader) inOtherBuckets(ctx context.Context, states []stockcount.Me
 		}
 		for bucket := range r.scopes[s.Scope].Version.Count {
 			if bucket != s.Scope.Bucket {
-				queries, of = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: s.Scope.VersionID().Scope(bucket), ID: s.ID}}), append(of, i)
+				queries = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: s.Scope.VersionID().Scope(bucket), ID: s.ID}})
+				of = append(of, i)
 			}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // A deep pass streams, so its memory does not grow with the sale. The test measures one sale before and after it grows
@@ -21,7 +22,7 @@ func TestMatrixDeepMemory(t *testing.T) {
 	const least, most, within = 50_000, 200_000, 10 << 20
 	stack := stacktest.Own(t, devstack.Options{Redis: true, Postgres: true})
 	s := newSale(t, stack, []string{stack.Redis().Addr()}, 1)
-	s.do("hset", s.scopes[0].StockKey(), "initial", most, "available", most)
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scopes[0]), "initial", most, "available", most)
 	s.exec(`UPDATE seckill.scope_allocation SET total = $2 WHERE activity_id = $1`, s.scopes[0].ActivityID, most)
 	defer debug.SetGCPercent(debug.SetGCPercent(20)) // so that the live heap is measured often
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}

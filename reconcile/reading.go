@@ -142,7 +142,7 @@ var essentialFields = []string{"meta", "meta.state", "stock", "stock.initial", "
 func noteAbandoned(k *skuReading) {
 	for _, s := range k.Scopes {
 		lost := slices.ContainsFunc(s.Missing, func(field string) bool { return slices.Contains(essentialFields, field) }) ||
-			s.Stock != nil && min(s.Stock.Initial, s.Stock.Available, s.Stock.Reserved) == stockcount.Missing
+			(s.Stock != nil && min(s.Stock.Initial, s.Stock.Available, s.Stock.Reserved) == stockcount.Missing)
 		if lost && s.Bucket.State == reservation.ScopeClosed {
 			*s = scopeReading{Scope: s.Scope, Version: s.Version, Bucket: s.Bucket, Asked: s.Asked, Full: s.Full, Sibling: s.Sibling, Abandoned: true}
 		}

@@ -23,7 +23,7 @@ func TestTheOrdersNumberCounts(t *testing.T) {
 	paid, unseen, madeAgain, undecided, releasing, unnoted := all[0], all[1], all[2], all[3], all[4], all[5]
 	s.advance([]booking{releasing}, reservation.StatusReleasePending)
 	for _, b := range all[:5] {
-		s.do("hset", b.scope.ReservationKey(b.id), "order_id", "o-"+b.id)
+		s.do("hset", reservation.DefaultKeyspace.Reservation(b.scope, b.id), "order_id", "o-"+b.id)
 	}
 
 	const renumber = `UPDATE shop.orders SET order_id = 'ORD-' || reservation_id WHERE reservation_id = ANY ($1)`
@@ -62,7 +62,7 @@ func TestAnEmptyNumberIsFilledFromTheOrder(t *testing.T) {
 	s.finish(all...)
 
 	for _, b := range all {
-		s.do("hset", b.scope.ReservationKey(b.id), "order_id", "")
+		s.do("hset", reservation.DefaultKeyspace.Reservation(b.scope, b.id), "order_id", "")
 	}
 
 	s.unguarded(`UPDATE shop.orders SET order_id = 'ORD-' || reservation_id`) // the claims keep the first numbers
@@ -93,7 +93,7 @@ func TestEmptyNumbersFloodNoReportAndDelayNoRepair(t *testing.T) {
 	s.finish(unnumbered...)
 
 	for _, b := range unnumbered {
-		s.do("hset", b.scope.ReservationKey(b.id), "order_id", "")
+		s.do("hset", reservation.DefaultKeyspace.Reservation(b.scope, b.id), "order_id", "")
 	}
 
 	if found := s.run(s.deep()); len(found.Findings) > 0 {
@@ -142,7 +142,7 @@ func TestAHeldVersionsEmptyNumbersDelayNoOtherVersions(t *testing.T) {
 		each.finish(unnumbered...)
 
 		for _, b := range unnumbered {
-			s.do("hset", b.scope.ReservationKey(b.id), "order_id", "")
+			s.do("hset", reservation.DefaultKeyspace.Reservation(b.scope, b.id), "order_id", "")
 		}
 	}
 

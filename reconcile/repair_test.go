@@ -62,8 +62,8 @@ func TestRepairsAfterAFailover(t *testing.T) {
 		s.fence(all[34:36]...) // a release was begun
 		s.order(all[44:46]...)
 		s.advance(all[44:46], reservation.StatusReleasePending)
-		s.do("zrem", all[36].scope.IndexKey(reservation.ReservationExpiry), all[36].id)
-		s.do("del", all[12].scope.UserKey(all[12].user))
+		s.do("zrem", reservation.DefaultKeyspace.Index(all[36].scope, reservation.ReservationExpiry), all[36].id)
+		s.do("del", reservation.DefaultKeyspace.User(all[12].scope, all[12].user))
 		s.unguarded(`DELETE FROM seckill.reservation_claim WHERE reservation_id = $1`, all[55].id)
 		wantStates(t, s.run(s.repairing(0)), reconcile.VerdictConsistent, map[string]int{
 			"lost_reservation done": 12, "status_behind done": 6, "order_after_release_pending done": 2,
@@ -251,12 +251,12 @@ func TestRefusedRepairs(t *testing.T) {
 		},
 		"a marker that names another live order": {
 			func(s *sale, all []booking) {
-				s.do("set", all[0].scope.UserKey(all[0].user), all[1].id, "KEEPTTL")
+				s.do("set", reservation.DefaultKeyspace.User(all[0].scope, all[0].user), all[1].id, "KEEPTTL")
 			}, "user_marker_mismatch none", "a person decides",
 		},
 		"a marker of a released one": {
 			func(s *sale, all []booking) {
-				s.do("set", all[55].scope.UserKey(all[55].user), all[55].id, "PX", 100_000_000)
+				s.do("set", reservation.DefaultKeyspace.User(all[55].scope, all[55].user), all[55].id, "PX", 100_000_000)
 			}, "user_marker_mismatch none", "If a buyer's key points to a released reservation",
 		},
 		"confirm is manual": {
@@ -294,7 +294,7 @@ func TestRefusedRepairs(t *testing.T) {
 func TestUserKeyOfAnOrder(t *testing.T) {
 	s := one(t, 1)
 	all := settled(t, s)
-	s.do("set", all[0].scope.UserKey(all[0].user), all[55].id, "KEEPTTL")
+	s.do("set", reservation.DefaultKeyspace.User(all[0].scope, all[0].user), all[55].id, "KEEPTTL")
 	wantStates(t, s.run(s.repairing(0)), reconcile.VerdictConsistent, map[string]int{"user_marker_mismatch done": 1})
 }
 
@@ -307,7 +307,7 @@ func (s *sale) dump() map[string]string {
 		s.t.Fatalf("%d keys, %v", len(keys), err)
 	}
 	for _, key := range keys {
-		if key == s.scopes[0].PostgresKey() {
+		if key == reservation.DefaultKeyspace.Postgres(s.scopes[0]) {
 			continue // the guard's own note
 		}
 		if out[key], err = s.redis.Dump(s.t.Context(), key).Result(); err != nil {
@@ -320,11 +320,11 @@ func (s *sale) dump() map[string]string {
 // One corrupt hash among many is one finding, and no repair.
 func TestOneCorruptHashAmongMany(t *testing.T) {
 	s := one(t, 1)
-	s.do("hset", s.scopes[0].StockKey(), "initial", 20_000, "available", 20_000)
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scopes[0]), "initial", 20_000, "available", 20_000)
 	s.exec(`UPDATE seckill.scope_allocation SET total = 20000 WHERE activity_id = $1`, s.scopes[0].ActivityID)
 	all := s.reserve(stacktest.Bulk(10_000))
 	corrupt := all[len(all)/2]
-	s.do("hset", corrupt.scope.ReservationKey(corrupt.id), "expires_at_ms", "soon")
+	s.do("hset", reservation.DefaultKeyspace.Reservation(corrupt.scope, corrupt.id), "expires_at_ms", "soon")
 	o := s.repairing(0)
 	o.Batch = len(all) / 10
 	r := s.run(o)

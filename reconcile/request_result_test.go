@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // A request result with a wrong number is malformed. It still proves that the unit is deducted, because restore.lua
@@ -15,9 +16,9 @@ func TestMalformedResultProvesTheUnit(t *testing.T) {
 	s := one(t, 1)
 	b := settled(t, s)[0]
 	clean(t, s, "before the fault")
-	s.do("del", b.scope.ReservationKey(b.id))
-	s.do("del", b.scope.UserKey(b.user))
-	s.do("hset", b.scope.RequestKey(b.user), b.user, "0|"+b.id+"|many|QUEUED|"+b.user)
+	s.do("del", reservation.DefaultKeyspace.Reservation(b.scope, b.id))
+	s.do("del", reservation.DefaultKeyspace.User(b.scope, b.user))
+	s.do("hset", reservation.DefaultKeyspace.Request(b.scope, b.user), b.user, "0|"+b.id+"|many|QUEUED|"+b.user)
 
 	r := s.run(s.deep())
 	lost, result := only(t, r, b.id), only(t, r, b.user)

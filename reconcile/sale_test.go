@@ -184,8 +184,8 @@ func (s *sale) do(args ...any) {
 func (s *sale) leak(scope reservation.Scope, units int) {
 	s.t.Helper()
 	_, err := s.redis.TxPipelined(s.t.Context(), func(p redis.Pipeliner) error {
-		p.HIncrBy(s.t.Context(), scope.StockKey(), "available", int64(-units))
-		p.HIncrBy(s.t.Context(), scope.StockKey(), "reserved", int64(units))
+		p.HIncrBy(s.t.Context(), reservation.DefaultKeyspace.Stock(scope), "available", int64(-units))
+		p.HIncrBy(s.t.Context(), reservation.DefaultKeyspace.Stock(scope), "reserved", int64(units))
 		return nil
 	})
 	if err != nil {

@@ -89,7 +89,7 @@ func TestFaults(t *testing.T) {
 		"a reserve that a failover undid": {
 			func(s *sale, all []booking) {
 				b := all[0] // a cancelled order, whose hash is gone, holds nothing
-				s.do("del", b.scope.ReservationKey(b.id))
+				s.do("del", reservation.DefaultKeyspace.Reservation(b.scope, b.id))
 				s.leak(b.scope, -1)
 			},
 			[]string{"consistent", "b0 +0", "b1 +0"},
@@ -97,54 +97,60 @@ func TestFaults(t *testing.T) {
 		"one lost and one leaked cancel out": {
 			func(s *sale, all []booking) {
 				s.order(all[50])
-				s.do("zrem", all[50].scope.IndexKey(reservation.ReservationExpiry), all[50].id)
-				s.do("zrem", all[51].scope.IndexKey(reservation.ReservationExpiry), all[51].id)
+				s.do("zrem", reservation.DefaultKeyspace.Index(all[50].scope, reservation.ReservationExpiry), all[50].id)
+				s.do("zrem", reservation.DefaultKeyspace.Index(all[51].scope, reservation.ReservationExpiry), all[51].id)
 				s.leak(all[51].scope, -1)
 			},
 			[]string{"consistent", "b0 +0", "b1 +0"},
 		},
 		"broken invariant": {
-			func(s *sale, _ []booking) { s.do("hincrby", s.scopes[0].StockKey(), "available", 3) },
+			func(s *sale, _ []booking) {
+				s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[0]), "available", 3)
+			},
 			[]string{"drift", "invariant_broken 0", "b0 +0", "b1 +0"},
 		},
 		"negative stock": {
 			func(s *sale, _ []booking) {
-				s.do("hset", s.scopes[0].StockKey(), "initial", 1, "available", -5, "reserved", 6)
+				s.do("hset", reservation.DefaultKeyspace.Stock(s.scopes[0]), "initial", 1, "available", -5, "reserved", 6)
 			},
 			[]string{"drift", "allocation_mismatch 0", "count_drift 0", "invariant_broken 0", "b0 -", "b1 +0"},
 		},
 		"missing stock": {
-			func(s *sale, _ []booking) { s.do("del", s.scopes[1].StockKey()) },
+			func(s *sale, _ []booking) { s.do("del", reservation.DefaultKeyspace.Stock(s.scopes[1])) },
 			[]string{"incomplete", "config_missing 1", "redis 1", "b0 +0", "b1 ?"},
 		},
 		"incomplete stock": {
-			func(s *sale, _ []booking) { s.do("hdel", s.scopes[1].StockKey(), "reserved") },
+			func(s *sale, _ []booking) { s.do("hdel", reservation.DefaultKeyspace.Stock(s.scopes[1]), "reserved") },
 			[]string{"incomplete", "config_missing 1", "redis 1", "b0 +0", "b1 ?"},
 		},
 		"missing meta": {
-			func(s *sale, _ []booking) { s.do("del", s.scopes[1].MetaKey()) },
+			func(s *sale, _ []booking) { s.do("del", reservation.DefaultKeyspace.Meta(s.scopes[1])) },
 			[]string{"incomplete", "config_missing 1", "redis 1", "b0 +0", "b1 ?"},
 		},
 		"incomplete meta": {
-			func(s *sale, _ []booking) { s.do("hdel", s.scopes[1].MetaKey(), "ends_at_ms") },
+			func(s *sale, _ []booking) { s.do("hdel", reservation.DefaultKeyspace.Meta(s.scopes[1]), "ends_at_ms") },
 			[]string{"incomplete", "config_missing 1", "redis 1", "b0 +0", "b1 ?"},
 		},
 		"stock of another type": {
-			func(s *sale, _ []booking) { s.do("set", s.scopes[0].StockKey(), "x") },
+			func(s *sale, _ []booking) { s.do("set", reservation.DefaultKeyspace.Stock(s.scopes[0]), "x") },
 			[]string{"incomplete", "invariant_broken 0", "redis 0", "b0 ?", "b1 +0"},
 		},
 		"stock that is no number": {
-			func(s *sale, _ []booking) { s.do("hset", s.scopes[0].StockKey(), "available", "many") },
+			func(s *sale, _ []booking) {
+				s.do("hset", reservation.DefaultKeyspace.Stock(s.scopes[0]), "available", "many")
+			},
 			[]string{"incomplete", "invariant_broken 0", "redis 0", "b0 ?", "b1 +0"},
 		},
 		"index of another type": {
-			func(s *sale, _ []booking) { s.do("set", s.scopes[0].IndexKey(reservation.ReservationExpiry), "x") },
+			func(s *sale, _ []booking) {
+				s.do("set", reservation.DefaultKeyspace.Index(s.scopes[0], reservation.ReservationExpiry), "x")
+			},
 			[]string{"incomplete", "invariant_broken 0", "redis 0", "b0 ?", "b1 +0"},
 		},
 		"allocation": {
 			func(s *sale, _ []booking) {
-				s.do("hincrby", s.scopes[1].StockKey(), "initial", 7)
-				s.do("hincrby", s.scopes[1].StockKey(), "available", 7)
+				s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[1]), "initial", 7)
+				s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[1]), "available", 7)
 			},
 			[]string{"drift", "allocation_mismatch 1", "b0 +0", "b1 +0"},
 		},
@@ -157,12 +163,14 @@ func TestFaults(t *testing.T) {
 			[]string{"drift", "unregistered_scope 9", "b0 +0", "b1 +0"},
 		},
 		"a cancelled order whose reservation is of another type": {
-			func(s *sale, all []booking) { s.do("set", all[0].scope.ReservationKey(all[0].id), "x") },
+			func(s *sale, all []booking) {
+				s.do("set", reservation.DefaultKeyspace.Reservation(all[0].scope, all[0].id), "x")
+			},
 			[]string{"consistent", "b0 +0", "b1 +0"},
 		},
 		"a corrupt score": {
 			func(s *sale, all []booking) {
-				s.do("zadd", all[50].scope.IndexKey(reservation.ReservationExpiry), "-inf", all[50].id)
+				s.do("zadd", reservation.DefaultKeyspace.Index(all[50].scope, reservation.ReservationExpiry), "-inf", all[50].id)
 			},
 			[]string{"consistent", "b0 +0", "b1 +0"},
 		},
@@ -332,7 +340,7 @@ func TestReportAsJSON(t *testing.T) {
 	s.inTurn = true
 	sold(t, s)
 	s.leak(s.scopes[1], 1)
-	s.do("del", s.scopes[0].StockKey(), s.scopes[0].MetaKey())
+	s.do("del", reservation.DefaultKeyspace.Stock(s.scopes[0]), reservation.DefaultKeyspace.Meta(s.scopes[0]))
 	got, err := json.MarshalIndent(s.run(s.options()), "", "  ")
 	if err != nil {
 		t.Fatal(err)

@@ -89,12 +89,12 @@ func TestMembersShowTheSameTogetherAndAlone(t *testing.T) {
 			return "unread in postgres"
 		},
 		"n_shard": func(s *sale, all []booking) string {
-			s.do("set", all[0].scope.RequestKey(all[0].user), "no hash")
+			s.do("set", reservation.DefaultKeyspace.Request(all[0].scope, all[0].user), "no hash")
 			return "unread in redis"
 		},
 		"n_only_indexed": func(s *sale, all []booking) string {
 			s.lose(all[40], false)
-			s.do("hdel", all[40].scope.RequestKey(all[40].user), all[40].user)
+			s.do("hdel", reservation.DefaultKeyspace.Request(all[40].scope, all[40].user), all[40].user)
 			return reconcile.CheckOrphanMember + " " + all[40].id
 		},
 		"n_many_orders": func(s *sale, all []booking) string { // those of another version fill its first page
@@ -149,7 +149,7 @@ func TestAShardLongerThanItsFirstPageIsReadToItsEnd(t *testing.T) {
 	const results = 300
 	s := one(t, 1)
 	for i := range results {
-		s.do("hset", s.scopes[0].RequestShardKey(0), fmt.Sprint("request", i), strings.Repeat("x", 100))
+		s.do("hset", reservation.DefaultKeyspace.RequestShard(s.scopes[0], 0), fmt.Sprint("request", i), strings.Repeat("x", 100))
 	}
 	o := s.deep()
 	o.Batch, o.Checks = 20, []string{reconcile.CheckRequestResultMismatch}

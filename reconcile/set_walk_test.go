@@ -26,17 +26,17 @@ func TestLargeScope(t *testing.T) {
 		s.lose(b, true) // only its order leads to it
 	}
 	for _, b := range bookings[damaged/2:] {
-		s.do("del", b.scope.UserKey(b.user)) // only its request result does
+		s.do("del", reservation.DefaultKeyspace.User(b.scope, b.user)) // only its request result does
 	}
 	// A scanned result stands in for a reservation's own only if its shard and its request are the right ones.
 	odd := s.reserve(2)
 	moved, renamed := odd[0], odd[1]
-	result := s.redis.HGet(t.Context(), moved.scope.RequestKey(moved.user), moved.user).Val()
-	s.do("hset", moved.scope.RequestShardKey(reservation.RequestShard(moved.user)^1), moved.user, result)
-	s.do("hdel", moved.scope.RequestKey(moved.user), moved.user)
+	result := s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Request(moved.scope, moved.user), moved.user).Val()
+	s.do("hset", reservation.DefaultKeyspace.RequestShard(moved.scope, reservation.RequestShard(moved.user)^1), moved.user, result)
+	s.do("hdel", reservation.DefaultKeyspace.Request(moved.scope, moved.user), moved.user)
 	s.order(odd...)
 	s.finish(odd...)
-	s.do("hset", renamed.scope.ReservationKey(renamed.id), "request_id", "another")
+	s.do("hset", reservation.DefaultKeyspace.Reservation(renamed.scope, renamed.id), "request_id", "another")
 	o := s.deep()
 	o.Batch = 500
 	r := s.run(o)
@@ -73,7 +73,7 @@ func TestLargeScope(t *testing.T) {
 	o.Resume = &reconcile.Resume{Progress: s.through([]string{reconcile.CheckUserMarkerMismatch}, r.Scopes[0].Scope)}
 	o.Checks, o.Resume.Progress.Scopes[0].Shard = o.Resume.Progress.Selection.Checks, broken-10
 	o.Checkpoint = func(_ context.Context, p reconcile.Progress) { reached = p.Scopes[0].Shard }
-	s.do("set", s.scopes[0].RequestShardKey(broken), "no hash")
+	s.do("set", reservation.DefaultKeyspace.RequestShard(s.scopes[0], broken), "no hash")
 	if r := s.run(o); r.Verdict != reconcile.VerdictIncomplete || reached > broken {
 		t.Errorf("with a broken shard: %s, position %d", r.Verdict, reached)
 	}
@@ -104,10 +104,10 @@ func TestLeftoverInOneIndexOfAFinishedSale(t *testing.T) {
 		queries = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: b.scope, ID: b.id}})
 	}
 	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-		s.do("zadd", s.scopes[0].IndexKey(index), 1, bookings[0].id)
+		s.do("zadd", reservation.DefaultKeyspace.Index(s.scopes[0], index), 1, bookings[0].id)
 		if got := s.stocks.MemberStates(t.Context(), queries)[0]; got.InPending == got.InExpiry {
 			t.Errorf("left in %s: %+v", index, got)
 		}
-		s.do("del", s.scopes[0].IndexKey(index))
+		s.do("del", reservation.DefaultKeyspace.Index(s.scopes[0], index))
 	}
 }

@@ -88,14 +88,14 @@ func (s *sale) unguarded(sql string, args ...any) {
 // With all, it undoes the whole reserve: the deduction, the marker, the request result and the index members.
 func (s *sale) lose(b booking, all bool) {
 	s.t.Helper()
-	s.do("del", b.scope.ReservationKey(b.id))
+	s.do("del", reservation.DefaultKeyspace.Reservation(b.scope, b.id))
 	if !all {
 		return
 	}
-	s.do("del", b.scope.UserKey(b.user))
-	s.do("hdel", b.scope.RequestKey(b.user), b.user)
-	s.do("zrem", b.scope.IndexKey(reservation.SendPending), b.id)
-	s.do("zrem", b.scope.IndexKey(reservation.ReservationExpiry), b.id)
+	s.do("del", reservation.DefaultKeyspace.User(b.scope, b.user))
+	s.do("hdel", reservation.DefaultKeyspace.Request(b.scope, b.user), b.user)
+	s.do("zrem", reservation.DefaultKeyspace.Index(b.scope, reservation.SendPending), b.id)
+	s.do("zrem", reservation.DefaultKeyspace.Index(b.scope, reservation.ReservationExpiry), b.id)
 	s.leak(b.scope, -1)
 }
 
@@ -172,15 +172,20 @@ func (s *sale) insert(order string, b booking) {
 // faults has a case for every check.
 var faults = map[string]faultCase{
 	reconcile.CheckConfigMissing: {
-		fault:      func(s *sale, _ []booking) string { s.do("del", s.scopes[0].StockKey()); return s.scopes[0].Tag() },
+		fault: func(s *sale, _ []booking) string {
+			s.do("del", reservation.DefaultKeyspace.Stock(s.scopes[0]))
+			return s.scopes[0].Tag()
+		},
 		incomplete: true,
 	},
 	reconcile.CheckInvariantBroken: {
 		fault: func(s *sale, _ []booking) string {
-			s.do("hincrby", s.scopes[0].StockKey(), "available", 3)
+			s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[0]), "available", 3)
 			return s.scopes[0].Tag()
 		},
-		heal: func(s *sale, _ []booking) { s.do("hincrby", s.scopes[0].StockKey(), "available", -3) },
+		heal: func(s *sale, _ []booking) {
+			s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[0]), "available", -3)
+		},
 	},
 	reconcile.CheckAllocationMismatch: {
 		fault: func(s *sale, _ []booking) string { s.allocate(7); return s.scopes[0].Tag() },
@@ -230,18 +235,20 @@ var faults = map[string]faultCase{
 	reconcile.CheckTimesChanged: {
 		fault: func(s *sale, _ []booking) string {
 			s.exec(`UPDATE seckill.scope SET imported = true WHERE activity_id = $1`, s.scopes[0].ActivityID)
-			s.do("hincrby", s.scopes[0].MetaKey(), "retention_until_ms", 1000)
-			return s.scopes[0].Tag()
-		},
-		heal: func(s *sale, _ []booking) { s.do("hincrby", s.scopes[0].MetaKey(), "retention_until_ms", -1000) },
-	},
-	reconcile.CheckRetentionRisk: {
-		fault: func(s *sale, _ []booking) string {
-			s.do("hset", s.scopes[0].MetaKey(), "retention_until_ms", time.Now().Add(time.Hour).UnixMilli())
+			s.do("hincrby", reservation.DefaultKeyspace.Meta(s.scopes[0]), "retention_until_ms", 1000)
 			return s.scopes[0].Tag()
 		},
 		heal: func(s *sale, _ []booking) {
-			s.do("hset", s.scopes[0].MetaKey(), "retention_until_ms", time.Now().Add(24*time.Hour).UnixMilli())
+			s.do("hincrby", reservation.DefaultKeyspace.Meta(s.scopes[0]), "retention_until_ms", -1000)
+		},
+	},
+	reconcile.CheckRetentionRisk: {
+		fault: func(s *sale, _ []booking) string {
+			s.do("hset", reservation.DefaultKeyspace.Meta(s.scopes[0]), "retention_until_ms", time.Now().Add(time.Hour).UnixMilli())
+			return s.scopes[0].Tag()
+		},
+		heal: func(s *sale, _ []booking) {
+			s.do("hset", reservation.DefaultKeyspace.Meta(s.scopes[0]), "retention_until_ms", time.Now().Add(24*time.Hour).UnixMilli())
 		},
 	},
 	reconcile.CheckSoldMismatch: {
@@ -265,11 +272,11 @@ var faults = map[string]faultCase{
 	},
 	reconcile.CheckMalformedReservation: {
 		fault: func(s *sale, all []booking) string {
-			s.do("hset", all[0].scope.ReservationKey(all[0].id), "status", "BROKEN")
+			s.do("hset", reservation.DefaultKeyspace.Reservation(all[0].scope, all[0].id), "status", "BROKEN")
 			return all[0].id
 		},
 		heal: func(s *sale, all []booking) {
-			s.do("hset", all[0].scope.ReservationKey(all[0].id), "status", "ORDER_CREATED")
+			s.do("hset", reservation.DefaultKeyspace.Reservation(all[0].scope, all[0].id), "status", "ORDER_CREATED")
 		},
 	},
 	reconcile.CheckLostReservation: {
@@ -389,57 +396,60 @@ var faults = map[string]faultCase{
 	reconcile.CheckOrphanMember: {
 		fault: func(s *sale, all []booking) string { s.lose(all[40], false); return all[40].id },
 		heal: func(s *sale, all []booking) {
-			s.do("hdel", all[40].scope.RequestKey(all[40].user), all[40].user)
-			s.do("zrem", all[40].scope.IndexKey(reservation.ReservationExpiry), all[40].id)
+			s.do("hdel", reservation.DefaultKeyspace.Request(all[40].scope, all[40].user), all[40].user)
+			s.do("zrem", reservation.DefaultKeyspace.Index(all[40].scope, reservation.ReservationExpiry), all[40].id)
 			s.leak(all[40].scope, -1)
 		},
 	},
 	reconcile.CheckLeakedReservation: {
 		fault: func(s *sale, all []booking) string {
 			s.lose(all[40], false)
-			s.do("zrem", all[40].scope.IndexKey(reservation.ReservationExpiry), all[40].id)
+			s.do("zrem", reservation.DefaultKeyspace.Index(all[40].scope, reservation.ReservationExpiry), all[40].id)
 			return all[40].id
 		},
 		also: []string{"count_drift"},
 		heal: func(s *sale, all []booking) {
-			s.do("hdel", all[40].scope.RequestKey(all[40].user), all[40].user)
+			s.do("hdel", reservation.DefaultKeyspace.Request(all[40].scope, all[40].user), all[40].user)
 			s.leak(all[40].scope, -1)
 		},
 	},
 	reconcile.CheckUnindexedReservation: {
 		fault: func(s *sale, all []booking) string {
-			s.do("zrem", all[30].scope.IndexKey(reservation.SendPending), all[30].id)
+			s.do("zrem", reservation.DefaultKeyspace.Index(all[30].scope, reservation.SendPending), all[30].id)
 			return all[30].id
 		},
 		repaired: true,
 	},
 	reconcile.CheckLeftoverMember: {
 		fault: func(s *sale, all []booking) string {
-			s.do("zadd", all[0].scope.IndexKey(reservation.ReservationExpiry), 1, all[0].id)
+			s.do("zadd", reservation.DefaultKeyspace.Index(all[0].scope, reservation.ReservationExpiry), 1, all[0].id)
 			return all[0].id
 		},
 		repaired: true,
 	},
 	reconcile.CheckUserMarkerMismatch: {
-		fault:    func(s *sale, all []booking) string { s.do("del", all[0].scope.UserKey(all[0].user)); return all[0].id },
+		fault: func(s *sale, all []booking) string {
+			s.do("del", reservation.DefaultKeyspace.User(all[0].scope, all[0].user))
+			return all[0].id
+		},
 		repaired: true,
 	},
 	reconcile.CheckRequestResultMismatch: {
 		fault: func(s *sale, all []booking) string {
-			s.do("hset", all[0].scope.RequestKey(all[0].user), all[0].user, "nonsense")
+			s.do("hset", reservation.DefaultKeyspace.Request(all[0].scope, all[0].user), all[0].user, "nonsense")
 			return all[0].user
 		},
 		heal: func(s *sale, all []booking) {
-			s.do("hset", all[0].scope.RequestKey(all[0].user), all[0].user, "0|"+all[0].id+"|-1|QUEUED|"+all[0].user)
+			s.do("hset", reservation.DefaultKeyspace.Request(all[0].scope, all[0].user), all[0].user, "0|"+all[0].id+"|-1|QUEUED|"+all[0].user)
 		},
 	},
 	reconcile.CheckMissingTTL: {
 		fault: func(s *sale, all []booking) string {
-			s.do("persist", all[0].scope.ReservationKey(all[0].id))
+			s.do("persist", reservation.DefaultKeyspace.Reservation(all[0].scope, all[0].id))
 			return all[0].id
 		},
 		heal: func(s *sale, all []booking) {
-			s.do("pexpire", all[0].scope.ReservationKey(all[0].id), 1_000_000)
+			s.do("pexpire", reservation.DefaultKeyspace.Reservation(all[0].scope, all[0].id), 1_000_000)
 		},
 	},
 	reconcile.CheckCancelledHoldsStock: {
@@ -456,15 +466,15 @@ var faults = map[string]faultCase{
 // allocate adds units to the first bucket without telling the registry.
 func (s *sale) allocate(units int) {
 	s.t.Helper()
-	s.do("hincrby", s.scopes[0].StockKey(), "initial", units)
-	s.do("hincrby", s.scopes[0].StockKey(), "available", units)
+	s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[0]), "initial", units)
+	s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[0]), "available", units)
 }
 
 // shrink sets the version's units in the registry and in Redis. It can also raise them.
 func (s *sale) shrink(units, available, reserved int) {
 	s.t.Helper()
 	s.exec(`UPDATE seckill.scope_allocation SET total = $2 WHERE activity_id = $1`, s.scopes[0].ActivityID, units)
-	s.do("hset", s.scopes[0].StockKey(), "initial", units, "available", available, "reserved", reserved)
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scopes[0]), "initial", units, "available", available, "reserved", reserved)
 }
 
 // state changes the state in the registry only.

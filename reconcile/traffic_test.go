@@ -146,7 +146,7 @@ func TestSaleUnderTraffic(t *testing.T) {
 	for name, waiting := range map[string]int{"few wait": 0, "many wait": stockcount.LongIndex} {
 		t.Run(name, func(t *testing.T) {
 			s := one(t, 1)
-			s.do("hset", s.scopes[0].StockKey(), "initial", 1_000_000, "available", 1_000_000)
+			s.do("hset", reservation.DefaultKeyspace.Stock(s.scopes[0]), "initial", 1_000_000, "available", 1_000_000)
 			s.exec(`UPDATE seckill.scope_allocation SET total = 1000000 WHERE activity_id = $1`, s.scopes[0].ActivityID)
 			s.counter(0)
 			s.exec(`UPDATE shop.stock SET total = 1000000`)
@@ -216,7 +216,7 @@ func (m *settling) MemberStates(ctx context.Context, queries []stockcount.Member
 // A deep pass over a hot scope reports no reservation that is merely in motion. It does find the one fault among them.
 func TestDeepUnderTraffic(t *testing.T) {
 	s := one(t, 1)
-	s.do("hset", s.scopes[0].StockKey(), "initial", 1_000_000, "available", 1_000_000)
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scopes[0]), "initial", 1_000_000, "available", 1_000_000)
 	s.exec(`UPDATE seckill.scope_allocation SET total = 1000000 WHERE activity_id = $1`, s.scopes[0].ActivityID)
 	all := s.reserve(2000)
 	s.order(all[:1000]...)

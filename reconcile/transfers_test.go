@@ -44,7 +44,7 @@ func (s *sale) out(row transfer.Transfer) {
 func (s *sale) aged(row transfer.Transfer) {
 	s.t.Helper()
 	s.exec(`UPDATE seckill.bucket_transfer SET updated_at = updated_at - interval '1 hour' WHERE transfer_id = $1`, row.ID)
-	s.do("hincrby", row.DonorScope().TransferKey(row.ID), "updated_at_ms", -time.Hour.Milliseconds())
+	s.do("hincrby", reservation.DefaultKeyspace.Transfer(row.DonorScope(), row.ID), "updated_at_ms", -time.Hour.Milliseconds())
 }
 
 // A transfer causes no finding, whether it is planned, half done or done.
@@ -65,15 +65,15 @@ func TestTransferOnItsWayIsNoFinding(t *testing.T) {
 		s.want(s.run(s.options()), consistent...)
 
 		// The bucket that a finding names is the one whose stock is not what it should be.
-		s.do("hincrby", s.scopes[2].StockKey(), "initial", 7)
-		s.do("hincrby", s.scopes[2].StockKey(), "available", 7)
+		s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[2]), "initial", 7)
+		s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[2]), "available", 7)
 		r := s.run(s.options())
 		s.want(r, "drift", "allocation_mismatch 2", "b0 +0", "b1 +0", "b2 +0")
 		if f := r.Findings[0]; f.Evidence.Redis["in_transit"] != int64(0) || f.Evidence.Redis["initial"] != int64(1007) || f.Evidence.Postgres["initial"] != int64(1000) {
 			t.Errorf("evidence %+v", f.Evidence)
 		}
-		s.do("hincrby", s.scopes[2].StockKey(), "initial", -7)
-		s.do("hincrby", s.scopes[2].StockKey(), "available", -7)
+		s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[2]), "initial", -7)
+		s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[2]), "available", -7)
 	})
 }
 
@@ -133,18 +133,20 @@ func TestTransferConflict(t *testing.T) {
 	}{
 		"a sum that is not right": {
 			func(s *sale, _ transfer.Transfer) {
-				s.do("hincrby", s.scopes[1].StockKey(), "initial", 7)
-				s.do("hincrby", s.scopes[1].StockKey(), "available", 7)
+				s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[1]), "initial", 7)
+				s.do("hincrby", reservation.DefaultKeyspace.Stock(s.scopes[1]), "available", 7)
 			},
 			[]string{"drift", "transfer_conflict 0", "b0 +0", "b1 +0"},
 		},
 		"the marker of the other leg": {
-			func(s *sale, row transfer.Transfer) { s.do("hset", row.DonorScope().TransferKey(row.ID), "leg", "in") },
+			func(s *sale, row transfer.Transfer) {
+				s.do("hset", reservation.DefaultKeyspace.Transfer(row.DonorScope(), row.ID), "leg", "in")
+			},
 			[]string{"drift", "transfer_conflict 0", "b0 +0", "b1 +0"},
 		},
 		"a marker that is none": {
 			func(s *sale, row transfer.Transfer) {
-				s.do("hset", row.DonorScope().TransferKey(row.ID), "amount", "x")
+				s.do("hset", reservation.DefaultKeyspace.Transfer(row.DonorScope(), row.ID), "amount", "x")
 			},
 			[]string{"drift", "transfer_conflict 0", "b0 +0", "b1 +0"},
 		},
@@ -235,7 +237,7 @@ func TestRepairTakesNothingFromADonorThatIsShort(t *testing.T) {
 
 func (s *sale) available(bucket int) int64 {
 	s.t.Helper()
-	n, err := s.redis.HGet(s.t.Context(), s.scopes[bucket].StockKey(), "available").Int64()
+	n, err := s.redis.HGet(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scopes[bucket]), "available").Int64()
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -310,7 +312,7 @@ func TestDeviations(t *testing.T) {
 	if got[0].Units != -2 || got[0].Err != nil || got[1].Units != 0 || got[1].Err != nil {
 		t.Errorf("%+v", got)
 	}
-	s.do("hset", s.scopes[1].StockKey(), "reserved", "many")
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scopes[1]), "reserved", "many")
 	unregistered := s.scopes[0]
 	unregistered.Bucket = 9
 	for _, d := range s.reconciler().Counter().Deviations(t.Context(), []reservation.Scope{s.scopes[1], unregistered}) {
@@ -322,7 +324,7 @@ func TestDeviations(t *testing.T) {
 
 func TestDeviationsAreUnknownOnAnotherPostgres(t *testing.T) {
 	s := one(t, 2)
-	s.do("set", s.scopes[0].PostgresKey(), "another server", "ex", 3600)
+	s.do("set", reservation.DefaultKeyspace.Postgres(s.scopes[0]), "another server", "ex", 3600)
 	r := s.reconciler()
 	r.Authority = servicetest.New(s.t, s.stocks, s.orders).Guard
 	if d := r.Counter().Deviations(t.Context(), s.scopes)[0]; d.Err == nil || !strings.Contains(d.Err.Error(), pgauthority.ErrOtherServer.Error()) {

@@ -85,7 +85,9 @@ func (w *world) step() {
 	case b.finished && b.order.Status == stockcount.OrderActive && w.rng.IntN(4) == 0:
 		b.order.Status = stockcount.OrderCancelled
 	case w.returns && b.finished && b.held:
-		b.order.Status, b.held, b.lost = stockcount.OrderCancelled, false, true
+		b.order.Status = stockcount.OrderCancelled
+		b.held = false
+		b.lost = true
 		stock.Reserved--
 		stock.Available++
 		stock.ReturnedTotal++
@@ -96,7 +98,8 @@ func (w *world) step() {
 		stock.Available++
 		stock.ReleasedTotal++
 	case b.inE:
-		b.ordered, b.order.Status = true, stockcount.OrderActive
+		b.ordered = true
+		b.order.Status = stockcount.OrderActive
 	}
 }
 

@@ -282,7 +282,7 @@ func TestDecideKeepsTheGuarantees(t *testing.T) {
 		}
 		at := status
 		for _, to := range a.Path {
-			if !reservation.CanTransition(at, to) {
+			if !canTransition(at, to) {
 				t.Fatalf("%+v walks %s to %s", a, at, to)
 			}
 			at = to
@@ -370,7 +370,7 @@ func TestADeletedMessageIsSentAgainAndNeverCountsAsAbsent(t *testing.T) {
 		}, reservation.VerbWait, true},
 	} {
 		in := input(reservation.StatusEnqueued, reservation.OrderNone, "", expiresAtMS)
-		in.Messages = reservation.UnknownMessages(reservation.CauseRetentionPassed)
+		in.Messages = reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: reservation.CauseRetentionPassed}
 		c.change(&in)
 		a := reservation.Decide(in)
 		asks := a.Task != nil && *a.Task == reservation.Task{Kind: reservation.TaskEvidenceStuck, Cause: reservation.CauseRetentionPassed}

@@ -31,9 +31,11 @@ func TestDecideEarly(t *testing.T) {
 		"dead": {"", func(in *input) {
 			in.Messages.State, in.Policy.DeadLetter = reservation.MessageDead, reservation.DeadLetterRelease
 		}},
-		"pending":               {"", message(reservation.MessagePending)},
-		"unknown":               {"", message(reservation.MessageUnknown)},
-		"deleted":               {reservation.VerbResend, func(in *input) { in.Messages = reservation.UnknownMessages(reservation.CauseRetentionPassed) }},
+		"pending": {"", message(reservation.MessagePending)},
+		"unknown": {"", message(reservation.MessageUnknown)},
+		"deleted": {reservation.VerbResend, func(in *input) {
+			in.Messages = reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: reservation.CauseRetentionPassed}
+		}},
 		"not searched":          {"", message("")},
 		"too young":             {"", func(in *input) { in.NowMS-- }},
 		"expired":               {"", func(in *input) { in.NowMS = expiresMS }},
@@ -80,7 +82,7 @@ func TestWhenEarlyRecoveryActs(t *testing.T) {
 	all := []evidence{
 		{reservation.OrderRejected, reservation.MessageEvidence{}},
 		{reservation.OrderNone, reservation.MessageEvidence{State: reservation.MessageAbsent}},
-		{reservation.OrderNone, reservation.UnknownMessages(reservation.CauseRetentionPassed)},
+		{reservation.OrderNone, reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: reservation.CauseRetentionPassed}},
 		{reservation.OrderNone, reservation.MessageEvidence{State: reservation.MessageConsumed}},
 		{reservation.OrderNone, reservation.MessageEvidence{State: reservation.MessagePending}},
 	}

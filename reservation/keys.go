@@ -23,55 +23,11 @@ const (
 	ReservationExpiry Index = "reservation_expiry"
 )
 
-// MetaKey is the hash of the scope's state, times and retention.
-func (s Scope) MetaKey() string { return DefaultKeyspace.Meta(s) }
-
-// StockKey is the hash of initial, available, reserved and released_total.
-func (s Scope) StockKey() string { return DefaultKeyspace.Stock(s) }
-
-// PostgresKey notes which PostgreSQL decides the scope. Only the reconciler uses it.
-func (s Scope) PostgresKey() string { return DefaultKeyspace.Postgres(s) }
-
-// SoldOutKey is the flag that a gateway reads before it runs the script.
-func (s Scope) SoldOutKey() string { return DefaultKeyspace.SoldOut(s) }
-
-// UserKey holds the reservation id of the user's live reservation.
-func (s Scope) UserKey(userID string) string { return DefaultKeyspace.User(s, userID) }
-
-// ReservationKey is the reservation's hash.
-func (s Scope) ReservationKey(reservationID string) string {
-	return DefaultKeyspace.Reservation(s, reservationID)
-}
-
-// IndexKey is the key of one of the two indexes.
-func (s Scope) IndexKey(index Index) string { return DefaultKeyspace.Index(s, index) }
-
-// TransferKey is the idempotency key of a cross-bucket transfer leg.
-func (s Scope) TransferKey(transferID string) string { return DefaultKeyspace.Transfer(s, transferID) }
-
-// RequestShardKey is the shard'th request-result hash, 0 ≤ shard < [RequestShards].
-func (s Scope) RequestShardKey(shard int) string {
-	return DefaultKeyspace.RequestShard(s, shard)
-}
-
-// RequestKey is the request-result hash that holds requestID.
-func (s Scope) RequestKey(requestID string) string {
-	return DefaultKeyspace.Request(s, requestID)
-}
-
-// EventsChannel is the Pub/Sub channel of sell-out and restock notices.
-func (s Scope) EventsChannel() string { return DefaultKeyspace.Events(s) }
-
 // Payloads on a scope's events channel.
 const (
 	NoticeSoldOut   = "soldout"   // from the gateway that took the last unit
 	NoticeAvailable = "available" // from the daemon, when units came free
 )
-
-// CurrentVersionKey holds the version of the activity that is on sale.
-func CurrentVersionKey(activityID string) string {
-	return DefaultKeyspace.CurrentVersion(activityID)
-}
 
 // RequestShard is FNV-1a-32(request_id) mod 256.
 func RequestShard(requestID string) int {
@@ -81,7 +37,7 @@ func RequestShard(requestID string) int {
 }
 
 // Keyspace is the prefix of all keys and channels of one shop, and builds their names. The zero value stands
-// for [DefaultKeyspace], which the key methods of [Scope] use.
+// for [DefaultKeyspace].
 type Keyspace string
 
 // DefaultKeyspace is the prefix of the contract.
@@ -112,48 +68,48 @@ func (k Keyspace) key(s Scope, suffix string) string {
 		":v:" + strconv.FormatInt(s.Version, 10) + ":b:" + strconv.FormatInt(s.Bucket, 10) + "}:" + suffix
 }
 
-// Meta is [Scope.MetaKey] under the prefix.
+// Meta is the hash of the scope's state, times and retention.
 func (k Keyspace) Meta(s Scope) string { return k.key(s, "meta") }
 
-// Stock is [Scope.StockKey] under the prefix.
+// Stock is the hash of initial, available, reserved and released_total.
 func (k Keyspace) Stock(s Scope) string { return k.key(s, "stock") }
 
-// Postgres is [Scope.PostgresKey] under the prefix.
+// Postgres notes which PostgreSQL decides the scope. Only the reconciler uses it.
 func (k Keyspace) Postgres(s Scope) string { return k.key(s, "postgres") }
 
-// SoldOut is [Scope.SoldOutKey] under the prefix.
+// SoldOut is the flag that a gateway reads before it runs the script.
 func (k Keyspace) SoldOut(s Scope) string { return k.key(s, "soldout") }
 
-// User is [Scope.UserKey] under the prefix.
+// User holds the reservation id of the user's live reservation.
 func (k Keyspace) User(s Scope, userID string) string { return k.key(s, "user:"+userID) }
 
-// Reservation is [Scope.ReservationKey] under the prefix.
+// Reservation is the reservation's hash.
 func (k Keyspace) Reservation(s Scope, reservationID string) string {
 	return k.key(s, "resv:"+reservationID)
 }
 
-// Index is [Scope.IndexKey] under the prefix.
+// Index is the key of one of the two indexes.
 func (k Keyspace) Index(s Scope, index Index) string { return k.key(s, string(index)) }
 
-// Transfer is [Scope.TransferKey] under the prefix.
+// Transfer is the idempotency key of a cross-bucket transfer leg.
 func (k Keyspace) Transfer(s Scope, transferID string) string {
 	return k.key(s, "transfer:"+transferID)
 }
 
-// RequestShard is [Scope.RequestShardKey] under the prefix.
+// RequestShard is the shard'th request-result hash, 0 ≤ shard < [RequestShards].
 func (k Keyspace) RequestShard(s Scope, shard int) string {
 	return k.key(s, "req:"+strconv.Itoa(shard/100)+strconv.Itoa(shard/10%10)+strconv.Itoa(shard%10))
 }
 
-// Request is [Scope.RequestKey] under the prefix.
+// Request is the request-result hash that holds requestID.
 func (k Keyspace) Request(s Scope, requestID string) string {
 	return k.RequestShard(s, RequestShard(requestID))
 }
 
-// Events is [Scope.EventsChannel] under the prefix.
+// Events is the Pub/Sub channel of sell-out and restock notices.
 func (k Keyspace) Events(s Scope) string { return k.key(s, "events") }
 
-// CurrentVersion is [CurrentVersionKey] under the prefix.
+// CurrentVersion holds the version of the activity that is on sale.
 func (k Keyspace) CurrentVersion(activityID string) string {
 	return k.String() + "activity:" + activityID + ":current_version"
 }

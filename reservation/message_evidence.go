@@ -91,11 +91,6 @@ func (e MessageEvidence) Stronger(other MessageEvidence) MessageEvidence {
 	return e
 }
 
-// UnknownMessages is the evidence of a sweep that could not be completed.
-func UnknownMessages(cause string) MessageEvidence {
-	return MessageEvidence{State: MessageUnknown, Cause: cause}
-}
-
 // MessageQuery asks RocketMQ for the message of one reservation.
 type MessageQuery struct {
 	MessageID    string

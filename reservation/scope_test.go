@@ -14,19 +14,19 @@ func TestKeys(t *testing.T) {
 	s := reservation.Scope{ActivityID: "10001", SKUID: "88001", Version: 7, Bucket: 0}
 	const prefix = "seckill:{a:10001:s:88001:v:7:b:0}:"
 	for _, key := range []struct{ got, want string }{
-		{s.MetaKey(), prefix + "meta"},
-		{s.StockKey(), prefix + "stock"},
-		{s.SoldOutKey(), prefix + "soldout"},
-		{s.UserKey("u1"), prefix + "user:u1"},
-		{s.ReservationKey("r1"), prefix + "resv:r1"},
-		{s.IndexKey(reservation.SendPending), prefix + "send_pending"},
-		{s.IndexKey(reservation.ReservationExpiry), prefix + "reservation_expiry"},
-		{s.TransferKey("t1"), prefix + "transfer:t1"},
-		{s.RequestShardKey(0), prefix + "req:000"},
-		{s.RequestShardKey(255), prefix + "req:255"},
-		{s.RequestKey("req-1"), prefix + "req:017"},
-		{s.EventsChannel(), prefix + "events"},
-		{reservation.CurrentVersionKey("10001"), "seckill:activity:10001:current_version"},
+		{reservation.DefaultKeyspace.Meta(s), prefix + "meta"},
+		{reservation.DefaultKeyspace.Stock(s), prefix + "stock"},
+		{reservation.DefaultKeyspace.SoldOut(s), prefix + "soldout"},
+		{reservation.DefaultKeyspace.User(s, "u1"), prefix + "user:u1"},
+		{reservation.DefaultKeyspace.Reservation(s, "r1"), prefix + "resv:r1"},
+		{reservation.DefaultKeyspace.Index(s, reservation.SendPending), prefix + "send_pending"},
+		{reservation.DefaultKeyspace.Index(s, reservation.ReservationExpiry), prefix + "reservation_expiry"},
+		{reservation.DefaultKeyspace.Transfer(s, "t1"), prefix + "transfer:t1"},
+		{reservation.DefaultKeyspace.RequestShard(s, 0), prefix + "req:000"},
+		{reservation.DefaultKeyspace.RequestShard(s, 255), prefix + "req:255"},
+		{reservation.DefaultKeyspace.Request(s, "req-1"), prefix + "req:017"},
+		{reservation.DefaultKeyspace.Events(s), prefix + "events"},
+		{reservation.DefaultKeyspace.CurrentVersion("10001"), "seckill:activity:10001:current_version"},
 	} {
 		if key.got != key.want {
 			t.Errorf("got %s, want %s", key.got, key.want)

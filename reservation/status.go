@@ -1,7 +1,5 @@
 package reservation
 
-import "slices"
-
 // Status is a reservation's place in the state machine.
 type Status string
 
@@ -44,12 +42,6 @@ func (s Status) Releasing() bool { return s == StatusRejected || s == StatusRele
 
 // Unsent reports whether nothing yet shows that the order message was stored.
 func (s Status) Unsent() bool { return s == StatusReserved || s == StatusSendUnknown }
-
-// CanTransition reports whether transition.lua moves a reservation from one
-// status to another. The same status is not a transition.
-func CanTransition(from, to Status) bool {
-	return slices.Contains(transitions[from], to)
-}
 
 // Path is the shortest sequence of transition.lua targets that leads from one
 // status to another, without the start; nil when there is none. It is how the

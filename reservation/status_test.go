@@ -24,8 +24,9 @@ var legal = map[[2]reservation.Status]bool{
 func TestTransitions(t *testing.T) {
 	for _, from := range reservation.Statuses {
 		for _, to := range reservation.Statuses {
-			if got, want := reservation.CanTransition(from, to), legal[[2]reservation.Status{from, to}]; got != want {
-				t.Errorf("CanTransition(%s, %s) = %v, want %v", from, to, got, want)
+			want := legal[[2]reservation.Status{from, to}]
+			if got := canTransition(from, to); got != want {
+				t.Errorf("canTransition(%s, %s) = %v, want %v", from, to, got, want)
 			}
 		}
 	}
@@ -65,3 +66,6 @@ func TestKnown(t *testing.T) {
 		}
 	}
 }
+
+// canTransition reports whether one step leads from one status to another.
+func canTransition(from, to reservation.Status) bool { return len(reservation.Path(from, to)) == 1 }

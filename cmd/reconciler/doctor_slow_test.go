@@ -218,7 +218,7 @@ func TestSlowDoctor(t *testing.T) {
 			want: map[string]string{master + "latency-monitor-threshold": "warning>ok"},
 		},
 		{
-			name: "big shard", do: func() { p.fill(60_000) }, undo: func() { p.redis.Del(t.Context(), p.scope.RequestShardKey(7)) },
+			name: "big shard", do: func() { p.fill(60_000) }, undo: func() { p.redis.Del(t.Context(), reservation.DefaultKeyspace.RequestShard(p.scope, 7)) },
 			want: map[string]string{keys + "request-shards": "ok>warning", keys + "shard-skew": "ok>warning"},
 		},
 		{
@@ -320,7 +320,7 @@ func (p *patient) fill(fields int) {
 	for i := range fields {
 		values = append(values, fmt.Sprint("q", i), "15||0|SOLD_OUT|u")
 	}
-	if err := p.redis.HSet(p.t.Context(), p.scope.RequestShardKey(7), values...).Err(); err != nil {
+	if err := p.redis.HSet(p.t.Context(), reservation.DefaultKeyspace.RequestShard(p.scope, 7), values...).Err(); err != nil {
 		p.t.Fatal(err)
 	}
 }

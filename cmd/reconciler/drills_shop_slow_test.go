@@ -80,10 +80,10 @@ func (s *drillShop) createByOwnTool() {
 	units := int64(drillUnits / len(s.sales))
 	for _, sale := range s.sales {
 		saletest.Provision(s.t, s.scripts, sale, units)
-		s.inRedis("hdel", sale.MetaKey(), "buckets")
+		s.inRedis("hdel", reservation.DefaultKeyspace.Meta(sale), "buckets")
 		saletest.Stock(s.t, s.db, sale, units)
 	}
-	s.inRedis("set", reservation.CurrentVersionKey(s.sale.ActivityID), 1)
+	s.inRedis("set", reservation.DefaultKeyspace.CurrentVersion(s.sale.ActivityID), 1)
 	s.run(exitDone, "scope import $ACTIVITY")
 }
 
@@ -231,14 +231,15 @@ func (s *drillShop) stockIsExact() error {
 			       (SELECT count(*) FROM shop.orders WHERE sku_id = $1 AND starts_with(user_id, $2))
 			FROM shop.stock JOIN seckill.scope USING (sku_id) WHERE sku_id = $1`, sale.SKUID, walkInPrefix).Scan(&shop, &endsAt, &walkIns)
 		atOnce := s.redis.TxPipeline()
-		stock, index := atOnce.HMGet(ctx, sale.StockKey(), "available", "reserved"), atOnce.ZCard(ctx, sale.IndexKey(reservation.ReservationExpiry))
+		stock := atOnce.HMGet(ctx, reservation.DefaultKeyspace.Stock(sale), "available", "reserved")
+		index := atOnce.ZCard(ctx, reservation.DefaultKeyspace.Index(sale, reservation.ReservationExpiry))
 		_, _ = atOnce.Exec(ctx) // a failed read differs from what is wanted
 		sold, undecided := staged+walkIns, 0
 		if !s.doorClosed.Load() {
 			undecided = int(index.Val())
 		}
-		current := s.redis.Get(ctx, reservation.CurrentVersionKey(sale.ActivityID)).Val()
-		got := fmt.Sprint(shop, stock.Val(), s.redis.HMGet(ctx, sale.MetaKey(), "state", "ends_at_ms").Val(), []string{current}, index.Val())
+		current := s.redis.Get(ctx, reservation.DefaultKeyspace.CurrentVersion(sale.ActivityID)).Val()
+		got := fmt.Sprint(shop, stock.Val(), s.redis.HMGet(ctx, reservation.DefaultKeyspace.Meta(sale), "state", "ends_at_ms").Val(), []string{current}, index.Val())
 		want := fmt.Sprint([]int{units, sold, sold}, []int{units - sold - undecided, sold + undecided}, []any{"ACTIVE", endsAt.UnixMilli()}, []int64{sale.Version}, undecided)
 		if got != want {
 			return errors.Join(fmt.Errorf("%s: got %s, want %s; tasks: %v", sale, got, want, s.openTasks()), err)

@@ -61,18 +61,18 @@ var drills = []drill{
 		s.obey("config_missing", "task approve", fromStatus)
 		s.awaitWalkIns()
 		for _, sale := range s.sales {
-			s.inRedis("hset", sale.MetaKey(), "state", "ACTIVE")
+			s.inRedis("hset", reservation.DefaultKeyspace.Meta(sale), "state", "ACTIVE")
 		}
 	}},
 	{name: "one Cluster master is empty", breaks: devstack.Options{Cluster: true}, stage: func(s *drillShop) {
 		s.watch()
 		s.sellTo(120)
 		s.enqueue(s.route.topic, s.admit(20, time.Hour, reservation.StatusEnqueued))
-		master, err := s.stack.Cluster().Owner(s.t.Context(), s.sale.StockKey())
+		master, err := s.stack.Cluster().Owner(s.t.Context(), reservation.DefaultKeyspace.Stock(s.sale))
 		s.must(err)
 		s.must(stacktest.RedisTarget{Addrs: []string{master.Addr()}}.Client(s.t).FlushAll(s.t.Context()).Err())
 		for _, sale := range s.sales {
-			s.spared += int(s.redis.Exists(s.t.Context(), sale.StockKey()).Val())
+			s.spared += int(s.redis.Exists(s.t.Context(), reservation.DefaultKeyspace.Stock(sale)).Val())
 		}
 	}, recover: func(s *drillShop) {
 		s.obey("config_missing", "task approve", fromReconcile, fromStatus, fromTask)
@@ -138,7 +138,7 @@ var drills = []drill{
 		s.create()
 		s.sellTo(120)
 		for _, sale := range s.sales {
-			s.inRedis("hincrby", sale.StockKey(), "available", 1)
+			s.inRedis("hincrby", reservation.DefaultKeyspace.Stock(sale), "available", 1)
 		}
 		s.keepDaemonRunning()
 	}, recover: func(s *drillShop) {

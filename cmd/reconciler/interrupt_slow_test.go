@@ -27,7 +27,7 @@ func (r *reconciled) shown(ids []string) (n int) {
 	pipe := r.redis.Pipeline()
 	hashes := make([]*redis.SliceCmd, len(ids))
 	for i, id := range ids {
-		hashes[i] = pipe.HMGet(r.t.Context(), r.scope.ReservationKey(id), "status", "order_id")
+		hashes[i] = pipe.HMGet(r.t.Context(), reservation.DefaultKeyspace.Reservation(r.scope, id), "status", "order_id")
 	}
 	if _, err := pipe.Exec(r.t.Context()); err != nil {
 		r.t.Fatal(err)

@@ -36,13 +36,13 @@ func TestSlowPauseAndDaemonWorkWithARedisNodeDown(t *testing.T) {
 	s.env = append(s.env, "RECONCILER_REDIS_ADDRS="+strings.Join(cluster.Addrs(), ","))
 	s.run(exitDone, "scope create $SKU --version 1 --total 80 --buckets 8 --starts now --ends +1h")
 	s.program("run", "--once") // as before any restart, a daemon has saved PostgreSQL's identity
-	dead, err := cluster.Owner(ctx, reservation.CurrentVersionKey(s.scope.ActivityID))
+	dead, err := cluster.Owner(ctx, reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var healthy []reservation.Scope
 	for bucket := range int64(8) {
-		if owner, _ := cluster.Owner(ctx, s.at(1, bucket).MetaKey()); owner.Addr() != dead.Addr() {
+		if owner, _ := cluster.Owner(ctx, reservation.DefaultKeyspace.Meta(s.at(1, bucket))); owner.Addr() != dead.Addr() {
 			healthy = append(healthy, s.at(1, bucket))
 		}
 	}
@@ -64,7 +64,9 @@ func TestSlowPauseAndDaemonWorkWithARedisNodeDown(t *testing.T) {
 	s.run(exitDone, "scope resume "+texts.BucketFlags(healthy[0]))
 	id := saletest.NewPurchase(healthy[0], "ann", "click").Reserve(t, saletest.Scripts(t, s.redis), time.Millisecond, reservation.StatusEnqueued, reservation.StatusRejected)
 	s.startDaemon()
-	awaitText(t, func() string { return s.redis.HGet(ctx, healthy[0].ReservationKey(id), "status").Val() }, "RELEASED")
+	awaitText(t, func() string {
+		return s.redis.HGet(ctx, reservation.DefaultKeyspace.Reservation(healthy[0], id), "status").Val()
+	}, "RELEASED")
 
 	s.run(exitIncomplete, "scope close $ACTIVITY --version 1 --lost --yes", "cannot tell")
 	s.run(exitIncomplete, "scope close $ACTIVITY --sku mistyped --version 1", "also: ")

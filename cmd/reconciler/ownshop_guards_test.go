@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/migrations"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const moveUnits = "transfer create $SKU --version 1 --from 0 --to 1 --reason test --units "
@@ -18,7 +19,7 @@ func TestTransfersAreNotChangedOnAnotherPostgres(t *testing.T) {
 	if err := s.db.QueryRow(t.Context(), `SELECT transfer_id FROM seckill.bucket_transfer`).Scan(&id); err != nil {
 		t.Fatal(err)
 	}
-	s.inRedis("set", s.at(1, 1).PostgresKey(), "another server", "ex", 3600)
+	s.inRedis("set", reservation.DefaultKeyspace.Postgres(s.at(1, 1)), "another server", "ex", 3600)
 	for _, line := range []string{moveUnits + "1", "transfer cancel --reason test " + id, "rebalance --apply --watch 0s"} {
 		s.run(exitIncomplete, line, "is not authoritative")
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/report/apitypes"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func (s *ownShop) status() (status apitypes.Status) {
@@ -105,6 +106,6 @@ func TestStatusAddsUpTheUnitsOfARolledSale(t *testing.T) {
 		t.Error(s.run(exitDone, "status"))
 	}
 
-	s.inRedis("del", s.at(2, 0).StockKey())
+	s.inRedis("del", reservation.DefaultKeyspace.Stock(s.at(2, 0)))
 	s.wantSaid("status", true, s.scope.ActivityID+" - - -")
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // newVersionlessRounds sells 2 units in a first round, and 3 of 4 in a second.
@@ -123,7 +124,7 @@ func TestStatusNamesTheCancelledUnitsOfAReplacedRound(t *testing.T) {
 		s.run(exitDone, "scope supply $SKU --version 2 --withdraw 1 --reason damaged")
 		s.wantSaid("status", true, "first lower your stock", "--add 2")
 
-		s.inRedis("DEL", s.scope.MetaKey(), s.scope.StockKey())
+		s.inRedis("DEL", reservation.DefaultKeyspace.Meta(s.scope), reservation.DefaultKeyspace.Stock(s.scope))
 		s.wantSaid("status", true, "an earlier round left unsold, or whose orders were cancelled")
 		s.wantSaid("status", false, "cancelled in an earlier round")
 	})

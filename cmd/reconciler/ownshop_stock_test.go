@@ -56,8 +56,8 @@ func TestRollBesideAWithdrawalThatFindsNoUnit(t *testing.T) {
 	if err := s.db.QueryRow(t.Context(), `SELECT supply_id FROM seckill.stock_supply`).Scan(&id); err != nil {
 		t.Fatal(err)
 	}
-	s.inRedis("del", s.scope.TransferKey(id)) // a failover undoes it, and buyers take the units
-	s.inRedis("hset", s.scope.StockKey(), "initial", 10, "available", 10)
+	s.inRedis("del", reservation.DefaultKeyspace.Transfer(s.scope, id)) // a failover undoes it, and buyers take the units
+	s.inRedis("hset", reservation.DefaultKeyspace.Stock(s.scope), "initial", 10, "available", 10)
 	s.buy(s.scope, strings.Split("abcdefghij", "")...)
 	s.run(exitDone, "scope roll $ACTIVITY", "2 available units of version 1 are not moved")
 	s.run(exitDone, "scope roll $ACTIVITY --old-stock-capped")
@@ -105,13 +105,13 @@ func TestRecountWaitsForWhatIsNotIndexed(t *testing.T) {
 	s.shift(s.scope, 1, 0)
 	s.run(exitDone, "scope pause $SKU --version 1")
 	s.run(exitDrift, repairAll)
-	expiry := s.scope.IndexKey(reservation.ReservationExpiry)
+	expiry := reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry)
 
 	s.inRedis("zrem", expiry, "rejected")
 	s.run(exitFailed, approveKind+"invariant_broken", "`unindexed_reservation` of `rejected`")
 
 	s.inRedis("zrem", expiry, "orphan")
-	s.inRedis("del", s.scope.ReservationKey("orphan"))
+	s.inRedis("del", reservation.DefaultKeyspace.Reservation(s.scope, "orphan"))
 	s.run(exitDrift, repairAll)
 	s.run(exitFailed, approveKind+"invariant_broken", "`orphan_member` first")
 	s.run(exitFailed, approveKind+"orphan_member", "INVARIANT") // adopted, and released once the sum is right

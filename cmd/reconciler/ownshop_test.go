@@ -121,8 +121,8 @@ func (s *ownShop) buy(scope reservation.Scope, users ...string) {
 func (s *ownShop) failOver(scope reservation.Scope, users ...string) {
 	s.t.Helper()
 	for _, user := range users {
-		s.inRedis("del", scope.ReservationKey(user), scope.UserKey(user))
-		s.inRedis("hdel", scope.RequestKey(user), user)
+		s.inRedis("del", reservation.DefaultKeyspace.Reservation(scope, user), reservation.DefaultKeyspace.User(scope, user))
+		s.inRedis("hdel", reservation.DefaultKeyspace.Request(scope, user), user)
 		s.shift(scope, 1, -1)
 	}
 }
@@ -130,14 +130,14 @@ func (s *ownShop) failOver(scope reservation.Scope, users ...string) {
 // shift changes the stock by hand.
 func (s *ownShop) shift(scope reservation.Scope, available, reserved int) {
 	s.t.Helper()
-	s.inRedis("hincrby", scope.StockKey(), "available", available)
-	s.inRedis("hincrby", scope.StockKey(), "reserved", reserved)
+	s.inRedis("hincrby", reservation.DefaultKeyspace.Stock(scope), "available", available)
+	s.inRedis("hincrby", reservation.DefaultKeyspace.Stock(scope), "reserved", reserved)
 }
 
 func (s *ownShop) wantStock(scope reservation.Scope, state string, available, reserved int) {
 	s.t.Helper()
 	ctx := s.t.Context()
-	got := fmt.Sprint(s.redis.HGet(ctx, scope.MetaKey(), "state").Val(), s.redis.HMGet(ctx, scope.StockKey(), "available", "reserved").Val())
+	got := fmt.Sprint(s.redis.HGet(ctx, reservation.DefaultKeyspace.Meta(scope), "state").Val(), s.redis.HMGet(ctx, reservation.DefaultKeyspace.Stock(scope), "available", "reserved").Val())
 	if want := fmt.Sprint(state, []int{available, reserved}); got != want {
 		s.t.Fatalf("%s: state, available and reserved are %s, want %s", scope, got, want)
 	}

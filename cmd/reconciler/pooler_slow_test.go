@@ -155,7 +155,7 @@ func TestSlowARebuildNeedsASessionPooler(t *testing.T) {
 	s.run(exitFailed, rebuildCommand+" --yes", "transaction-mode pooler")
 	var begun bool
 	err := s.db.QueryRow(t.Context(), `SELECT bool_or(state <> 'ACTIVE' OR rebuild_transfers IS NOT NULL) FROM seckill.scope`).Scan(&begun)
-	if err != nil || begun || s.redis.Exists(t.Context(), s.sale.MetaKey()).Val() != 0 {
+	if err != nil || begun || s.redis.Exists(t.Context(), reservation.DefaultKeyspace.Meta(s.sale)).Val() != 0 {
 		t.Fatalf("the refused rebuild has begun: %v", err)
 	}
 

@@ -21,7 +21,7 @@ func TestReconcileExitStatus(t *testing.T) {
 	r := newReconciled(t, stacktest.Shared(t))
 	r.want(exitDone, r.scope.Tag(), "consistent: 1 scope, 0 findings, 0 incomplete")
 
-	if err := r.redis.HIncrBy(t.Context(), r.scope.StockKey(), "available", 1).Err(); err != nil {
+	if err := r.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(r.scope), "available", 1).Err(); err != nil {
 		t.Fatal(err)
 	}
 	report := r.want(exitDrift, "invariant_broken", "initial 100 is not available 101 + reserved 0", "drift: 1 scope, 1 finding, 0 incomplete")
@@ -35,7 +35,7 @@ func TestReconcileExitStatus(t *testing.T) {
 		t.Errorf("a filter that selects the scope: status %d\n%s", status, stdout)
 	}
 
-	if err := r.redis.Del(t.Context(), r.scope.StockKey()).Err(); err != nil {
+	if err := r.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(r.scope)).Err(); err != nil {
 		t.Fatal(err)
 	}
 	r.want(exitIncomplete, "config_missing", "stock missing", "incomplete: 1 scope, 1 finding, 1 incomplete")
@@ -120,7 +120,7 @@ func TestReconcileRepair(t *testing.T) {
 	step(exitDrift, "2 repairs planned, none made: mode is observe", reconcile.RepairStatePlanned, "--repair", "--yes")
 	r.env = append(r.env, "RECONCILER_MODE=act")
 	step(exitDrift, "2 repairs planned, none made: add --yes", reconcile.RepairStatePlanned, "--repair")
-	if status := r.redis.HGet(t.Context(), r.scope.ReservationKey(id), "status").Val(); status != string(reservation.StatusReserved) {
+	if status := r.redis.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(r.scope, id), "status").Val(); status != string(reservation.StatusReserved) {
 		t.Fatalf("a plan changed something: %s", status)
 	}
 	report := step(exitDrift, "", reconcile.RepairStateDone, "--repair", "--yes", "--max-repairs", "1")

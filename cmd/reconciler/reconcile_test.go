@@ -182,6 +182,6 @@ func (r *reconciled) order(user string) (id string) {
 	if err := p.Order(r.t.Context(), r.db); err != nil {
 		r.t.Fatal(err)
 	}
-	r.redis.HSet(r.t.Context(), r.scope.ReservationKey(p.ID), "updated_at_ms", time.Now().Add(-5*time.Minute).UnixMilli()) // a daemon would be overdue
+	r.redis.HSet(r.t.Context(), reservation.DefaultKeyspace.Reservation(r.scope, p.ID), "updated_at_ms", time.Now().Add(-5*time.Minute).UnixMilli()) // a daemon would be overdue
 	return p.ID
 }

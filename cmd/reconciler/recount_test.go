@@ -16,7 +16,7 @@ func TestRecountFromFindingToExitZero(t *testing.T) {
 	a := newApprovals(t)
 	a.order("u1")
 	a.order("u2")
-	if err := a.redis.HSet(t.Context(), a.scope.StockKey(), "available", 3).Err(); err != nil {
+	if err := a.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(a.scope), "available", 3).Err(); err != nil {
 		t.Fatal(err)
 	}
 	run := func(want int, args ...string) string {

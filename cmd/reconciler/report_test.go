@@ -22,6 +22,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // storeRuns stores the runs that the scripts show: two finished runs of the same selection, a failed run and an
@@ -161,7 +162,7 @@ func TestEveryVerdictAndEveryFormat(t *testing.T) {
 	r.order("u1")
 	every("drift", exitDrift, reconcile.VerdictDrift, "--deep")
 	every("repaired", exitDone, reconcile.VerdictConsistent, "--deep", "--repair", "--yes")
-	if err := r.redis.Del(t.Context(), r.scope.StockKey()).Err(); err != nil {
+	if err := r.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(r.scope)).Err(); err != nil {
 		t.Fatal(err)
 	}
 	every("incomplete", exitIncomplete, reconcile.VerdictIncomplete)
@@ -251,7 +252,7 @@ func TestReportDiffOfRealRuns(t *testing.T) {
 	diff(exitDone, "drift → drift: 0 new, 0 gone, 1 persist, 0 unclear")
 	run(exitDone, "--repair", "--yes")
 	diff(exitDone, "drift → consistent: 0 new, 1 gone, 0 persist, 0 unclear")
-	if err := r.redis.Del(t.Context(), r.scope.StockKey()).Err(); err != nil {
+	if err := r.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(r.scope)).Err(); err != nil {
 		t.Fatal(err)
 	}
 	run(exitIncomplete)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // A buyer's retries and lookups read the keys under their own name, so a restore must not follow the order to its new owner.
@@ -26,7 +27,7 @@ func TestALostReservationIsRestoredForItsBuyer(t *testing.T) {
 				if accepted {
 					s.follow("order_scope_mismatch", "", typed, typed)
 				}
-				keys := map[string]string{"hash": s.sale.ReservationKey("zoe"), "request": s.sale.RequestKey("zoe"), "user": s.sale.UserKey("zoe")}
+				keys := map[string]string{"hash": reservation.DefaultKeyspace.Reservation(s.sale, "zoe"), "request": reservation.DefaultKeyspace.Request(s.sale, "zoe"), "user": reservation.DefaultKeyspace.User(s.sale, "zoe")}
 				for _, name := range lost {
 					s.inRedis("DEL", keys[name])
 				}
@@ -55,7 +56,7 @@ func TestAnEditedOrderHidesNoLostDeduction(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
 	s.changeOwner()
-	s.inRedis("DEL", s.sale.ReservationKey("zoe"), s.sale.RequestKey("zoe"))
+	s.inRedis("DEL", reservation.DefaultKeyspace.Reservation(s.sale, "zoe"), reservation.DefaultKeyspace.Request(s.sale, "zoe"))
 	s.order("zora") // a failover has lost her whole reservation; units go to the lowest ids, so hers comes after zoe's
 	s.compareBy("--deep", "--repair", "--yes")
 	s.wantStock(s.sale, "ACTIVE", 8, 2)

@@ -14,7 +14,7 @@ import (
 func TestOnlyAChangedLimitDelaysRestores(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
-	s.inRedis("hset", s.sale.ReservationKey("zoe"), "order_id", "o-zoe") // or filling it in would be one of the repairs
+	s.inRedis("hset", reservation.DefaultKeyspace.Reservation(s.sale, "zoe"), "order_id", "o-zoe") // or filling it in would be one of the repairs
 
 	lost := config.Default().Reconcile.MaxRepairs + 10
 	s.run(exitDone, "scope supply $SKU --version 1 --add 2000 --reason more")
@@ -37,7 +37,7 @@ func TestOnlyRecreatedOrdersGetTheirNewNumbers(t *testing.T) {
 	users := buyers(9)
 	s.sell(users...)
 	for _, user := range users { // the view has other numbers, so those in Redis are protected
-		s.inRedis("hset", s.sale.ReservationKey(user), "order_id", "old")
+		s.inRedis("hset", reservation.DefaultKeyspace.Reservation(s.sale, user), "order_id", "old")
 	}
 	lost := users[:6]
 	s.loseOrders(lost...)
@@ -53,7 +53,7 @@ func TestOnlyRecreatedOrdersGetTheirNewNumbers(t *testing.T) {
 			if i < len(lost) {
 				want = "o-" + user
 			}
-			if got := s.redis.HGet(t.Context(), s.sale.ReservationKey(user), "order_id").Val(); got != want {
+			if got := s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(s.sale, user), "order_id").Val(); got != want {
 				t.Errorf("%s has order %q in Redis, want %q", user, got, want)
 			}
 		}
@@ -82,8 +82,8 @@ func TestTheSaleReportCountsEveryKindOfRestore(t *testing.T) {
 	s.run(exitDone, "reconcile --repair --yes")
 	want("by a repair, one of them for the second time", 2)
 
-	s.inRedis("del", s.sale.ReservationKey("buyer2"))
-	s.inRedis("zadd", s.sale.IndexKey(reservation.ReservationExpiry), 1, "buyer2")
+	s.inRedis("del", reservation.DefaultKeyspace.Reservation(s.sale, "buyer2"))
+	s.inRedis("zadd", reservation.DefaultKeyspace.Index(s.sale, reservation.ReservationExpiry), 1, "buyer2")
 	s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('orphan_member', $1, 'hash_missing', 1)`, s.sale.Tag())
 	s.run(exitDone, "task approve --kind orphan_member $ACTIVITY --reason lost --yes")
 	want("by an approval", 3)

@@ -37,7 +37,7 @@ const (
 // them.
 func (r *reconciled) crowd() {
 	r.t.Helper()
-	if err := r.redis.HSet(r.t.Context(), r.scope.StockKey(), "initial", many, "available", many).Err(); err != nil {
+	if err := r.redis.HSet(r.t.Context(), reservation.DefaultKeyspace.Stock(r.scope), "initial", many, "available", many).Err(); err != nil {
 		r.t.Fatal(err)
 	}
 	r.exec1(`UPDATE seckill.scope_allocation SET total = $1`, many)
@@ -83,12 +83,12 @@ func (r *reconciled) crowd() {
 		}
 	}
 	for i := 0; i < ordered; i += ordered / 40 {
-		if err := r.redis.Del(r.t.Context(), r.scope.ReservationKey(ids[i])).Err(); err != nil {
+		if err := r.redis.Del(r.t.Context(), reservation.DefaultKeyspace.Reservation(r.scope, ids[i])).Err(); err != nil {
 			r.t.Fatal(err)
 		}
 	}
 	for i := ordered; i < many; i += ordered / 10 {
-		if err := r.redis.ZRem(r.t.Context(), r.scope.IndexKey(reservation.ReservationExpiry), ids[i]).Err(); err != nil {
+		if err := r.redis.ZRem(r.t.Context(), reservation.DefaultKeyspace.Index(r.scope, reservation.ReservationExpiry), ids[i]).Err(); err != nil {
 			r.t.Fatal(err)
 		}
 	}

@@ -32,7 +32,7 @@ func newCampaign(t *testing.T, more int) (s *ownShop, buckets []reservation.Scop
 }
 
 func (s *ownShop) endOf(scope reservation.Scope) time.Time {
-	ms, _ := s.redis.HGet(s.t.Context(), scope.MetaKey(), "ends_at_ms").Int64()
+	ms, _ := s.redis.HGet(s.t.Context(), reservation.DefaultKeyspace.Meta(scope), "ends_at_ms").Int64()
 	return time.UnixMilli(ms)
 }
 
@@ -96,7 +96,7 @@ func TestOneLossIsOneChore(t *testing.T) {
 	t.Parallel()
 	s, lost := newCampaign(t, 40)
 	for _, scope := range lost {
-		s.inRedis("del", scope.MetaKey(), scope.StockKey())
+		s.inRedis("del", reservation.DefaultKeyspace.Meta(scope), reservation.DefaultKeyspace.Stock(scope))
 		s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('config_missing', $1, 'config_missing', 1)`, scope.Tag())
 	}
 	if _, status, _ := s.program("status"); strings.Count(status, "\n") > 30 ||

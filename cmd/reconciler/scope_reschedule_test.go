@@ -16,7 +16,7 @@ func (s *ownShop) wantEnd(scope reservation.Scope, want time.Time) {
 	var registered time.Time
 	err := s.db.QueryRow(s.t.Context(), `SELECT ends_at FROM seckill.scope WHERE (sku_id, activity_version, bucket_id) = ($1, $2, $3)`,
 		scope.SKUID, scope.Version, scope.Bucket).Scan(&registered)
-	inRedis := s.redis.HGet(s.t.Context(), scope.MetaKey(), "ends_at_ms").Val()
+	inRedis := s.redis.HGet(s.t.Context(), reservation.DefaultKeyspace.Meta(scope), "ends_at_ms").Val()
 	if err != nil || !registered.Equal(want) || inRedis != strconv.FormatInt(want.UnixMilli(), 10) {
 		s.t.Fatalf("%s ends at %s in the registry and at %s in Redis, want %s (%v)", scope, registered, inRedis, want, err)
 	}
@@ -45,7 +45,7 @@ func TestASaleIsRescheduledInPlace(t *testing.T) {
 	s.wantEnd(s.at(1, 0), evening)
 	s.run(exitDone, "reconcile")
 
-	s.inRedis("hset", s.at(1, 1).MetaKey(), "ends_at_ms", evening.Add(-8*time.Hour).UnixMilli()) // a failover
+	s.inRedis("hset", reservation.DefaultKeyspace.Meta(s.at(1, 1)), "ends_at_ms", evening.Add(-8*time.Hour).UnixMilli()) // a failover
 	s.run(exitDrift, "reconcile", "times_changed", "was rescheduled")
 	s.run(exitDone, reschedule)
 	s.wantEnd(s.at(1, 1), evening)

@@ -108,7 +108,7 @@ func TestASuggestedRollCarriesEverythingThatWasAskedFor(t *testing.T) {
 	follow("--starts " + starts + " --ends " + ends)
 	for _, scope := range []reservation.Scope{own, other} {
 		s.wantEnd(scope, end)
-		if got, _ := s.redis.HGet(t.Context(), scope.MetaKey(), "starts_at_ms").Int64(); got != start.UnixMilli() {
+		if got, _ := s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Meta(scope), "starts_at_ms").Int64(); got != start.UnixMilli() {
 			t.Errorf("%s starts at %s, want %s", scope, time.UnixMilli(got), start)
 		}
 	}

@@ -55,7 +55,7 @@ var stagedFaults = []stagedFault{
 	},
 	{
 		name: "pause of unknown origin", stage: func(s *ownShop) {
-			s.redis.HSet(s.t.Context(), s.at(1, 0).MetaKey(), "state", "PAUSED")
+			s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(s.at(1, 0)), "state", "PAUSED")
 			s.sql(`UPDATE seckill.scope SET state = 'PAUSED'`) // a difference would be another fault, state_regressed
 		},
 		selling: stopped, risk: unsold, cause: "The sale is paused", next: "reconciler scope resume $SKU --version 1",
@@ -65,7 +65,9 @@ var stagedFaults = []stagedFault{
 		selling: stopped, risk: unsold, cause: "add up", next: "reconciler scope pause $SKU --version 1",
 	},
 	{
-		name: "keys lost", stage: func(s *ownShop) { s.inRedis("del", s.at(1, 0).StockKey(), s.at(1, 0).MetaKey()) },
+		name: "keys lost", stage: func(s *ownShop) {
+			s.inRedis("del", reservation.DefaultKeyspace.Stock(s.at(1, 0)), reservation.DefaultKeyspace.Meta(s.at(1, 0)))
+		},
 		selling: stopped, risk: unchecked, cause: "lost", alone: true, next: "reconciler task approve --kind config_missing", linked: true,
 	},
 	{
@@ -78,8 +80,8 @@ var stagedFaults = []stagedFault{
 		name: "sold unit released", stage: func(s *ownShop) {
 			scope := s.at(1, 0)
 			s.buy(scope, "ann")
-			s.inRedis("hset", scope.ReservationKey("ann"), "status", "RELEASED")
-			s.inRedis("hset", scope.StockKey(), "available", 10, "reserved", 0, "released_total", 1)
+			s.inRedis("hset", reservation.DefaultKeyspace.Reservation(scope, "ann"), "status", "RELEASED")
+			s.inRedis("hset", reservation.DefaultKeyspace.Stock(scope), "available", 10, "reserved", 0, "released_total", 1)
 		},
 		selling: stillOpen, risk: "1 order may be a double sale.", cause: "released", next: "reconciler task approve",
 	},
@@ -219,8 +221,8 @@ func (s *ownShop) loseMessages(users ...string) {
 	scope, expired := s.at(1, 0), time.Now().Add(-10*time.Minute).UnixMilli()
 	for _, user := range users {
 		s.reserve(scope, user, reservation.StatusEnqueued)
-		s.inRedis("hset", scope.ReservationKey(user), "reserved_at_ms", expired-1000, "expires_at_ms", expired)
-		s.inRedis("zadd", scope.IndexKey(reservation.ReservationExpiry), expired, user)
+		s.inRedis("hset", reservation.DefaultKeyspace.Reservation(scope, user), "reserved_at_ms", expired-1000, "expires_at_ms", expired)
+		s.inRedis("zadd", reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), expired, user)
 	}
 }
 

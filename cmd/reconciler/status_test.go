@@ -111,7 +111,7 @@ func TestStatusShowsAReturnStormAsAHalt(t *testing.T) {
 func TestStatusCountsQueuedBuyersAsUndecided(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
-	r.redis.ZRem(t.Context(), r.scope.IndexKey(reservation.SendPending), r.reserve("queued", 3_600_000))
+	r.redis.ZRem(t.Context(), reservation.DefaultKeyspace.Index(r.scope, reservation.SendPending), r.reserve("queued", 3_600_000))
 	if _, out, _ := r.program("status"); !strings.Contains(out, "UNDECIDED") || strings.Contains(out, "no undecided reservations") {
 		t.Errorf("want a backlog:\n%s", out)
 	}
@@ -123,7 +123,7 @@ func TestStatusDoesNotVouchForALostBucketsReservations(t *testing.T) {
 	const allDecided = "no reservation is undecided"
 
 	r := newReconciled(t, stacktest.Shared(t))
-	r.redis.Del(t.Context(), r.scope.MetaKey(), r.scope.StockKey(), r.scope.IndexKey(reservation.ReservationExpiry))
+	r.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(r.scope), reservation.DefaultKeyspace.Stock(r.scope), reservation.DefaultKeyspace.Index(r.scope, reservation.ReservationExpiry))
 
 	if _, out, _ := r.program("status", "--all"); !strings.Contains(out, "unreadable") || strings.Contains(out, allDecided) {
 		t.Errorf("want an unreadable bucket, and no %q:\n%s", allDecided, out)
@@ -133,7 +133,7 @@ func TestStatusDoesNotVouchForALostBucketsReservations(t *testing.T) {
 func TestStatusCallsALostAndClosedBucketAbandoned(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
-	r.redis.Del(t.Context(), r.scope.MetaKey(), r.scope.StockKey())
+	r.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(r.scope), reservation.DefaultKeyspace.Stock(r.scope))
 
 	if _, err := r.db.Exec(t.Context(), `UPDATE seckill.scope SET state = $1, confirmed_at = now()`, string(reservation.ScopeClosed)); err != nil {
 		t.Fatal(err)
@@ -149,13 +149,13 @@ func TestStatusSubtractsTheReturnsSinceTheLastCount(t *testing.T) {
 	r := newReconciled(t, stacktest.Shared(t))
 
 	for _, user := range []string{"u1", "u2", "u3", "u4"} {
-		r.redis.ZRem(t.Context(), r.scope.IndexKey(reservation.ReservationExpiry), r.order(user))
+		r.redis.ZRem(t.Context(), reservation.DefaultKeyspace.Index(r.scope, reservation.ReservationExpiry), r.order(user))
 	}
-	r.redis.HSet(t.Context(), r.scope.StockKey(), "returned_total", 9)
+	r.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(r.scope), "returned_total", 9)
 	r.exec()
 
 	// One unit is returned. A failover loses another reservation, whose order still counts.
-	r.redis.HSet(t.Context(), r.scope.StockKey(), "available", 98, "reserved", 2, "returned_total", 10)
+	r.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(r.scope), "available", 98, "reserved", 2, "returned_total", 10)
 
 	if _, out, _ := r.program("status", "--output", "json"); !regexp.MustCompile(`"sold": ?3\b`).MatchString(out) {
 		t.Errorf("want 3 sold:\n%s", out)
@@ -189,7 +189,7 @@ func TestALostSaleIsNotBlamedOnTheStockView(t *testing.T) {
 		t.Errorf("without a stock view:\n%s", out)
 	}
 
-	r.redis.Del(t.Context(), r.scope.MetaKey(), r.scope.StockKey())
+	r.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(r.scope), reservation.DefaultKeyspace.Stock(r.scope))
 	if _, out, _ := r.exec(); strings.Contains(out, "stock_evidence") || !strings.Contains(out, "were not counted") {
 		t.Errorf("after the loss:\n%s", out)
 	}

@@ -24,7 +24,7 @@ func TestARepairReleasesNothingWhileOrdersLackTheirClaims(t *testing.T) {
 		}
 	}
 	// Its release was begun long ago, and the daemon has not finished it.
-	key := r.scope.ReservationKey(id)
+	key := reservation.DefaultKeyspace.Reservation(r.scope, id)
 	r.redis.HIncrBy(t.Context(), key, "reserved_at_ms", -3_600_000)
 	r.redis.HIncrBy(t.Context(), key, "updated_at_ms", -3_600_000)
 	r.redis.HIncrBy(t.Context(), key, "expires_at_ms", -3_000_000)
@@ -57,7 +57,8 @@ func TestASaleCanBeStoppedOnAFullRedis(t *testing.T) {
 			t.Errorf("scope %s: status %d\n%s%s", command, status, stdout, stderr)
 		}
 	}
-	state, available := r.redis.HGet(t.Context(), r.scope.MetaKey(), "state").Val(), r.redis.HGet(t.Context(), r.scope.StockKey(), "available").Val()
+	state := r.redis.HGet(t.Context(), reservation.DefaultKeyspace.Meta(r.scope), "state").Val()
+	available := r.redis.HGet(t.Context(), reservation.DefaultKeyspace.Stock(r.scope), "available").Val()
 	if state != reservation.ScopeClosed || available != "90" {
 		t.Errorf("the sale is %s with %s units, want it closed with 90", state, available)
 	}

@@ -42,7 +42,7 @@ func TestOneApprovalReleasesTheDeclinedBuyersOfAllActivities(t *testing.T) {
 	s.run(exitDone, fmt.Sprint(approve, " --max ", activities))
 	for user, sale := range sales {
 		s.await(func() error {
-			status, err := s.redis.HGet(t.Context(), sale.ReservationKey(user), "status").Result()
+			status, err := s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(sale, user), "status").Result()
 			return saletest.Replied(status, err, status == string(reservation.StatusReleased))
 		})
 	}

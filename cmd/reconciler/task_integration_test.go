@@ -16,7 +16,7 @@ import (
 func (a *approvals) orphan(n int) string {
 	a.t.Helper()
 	id := a.reserve(n)
-	if err := a.redis.Del(a.t.Context(), a.scope.ReservationKey(id)).Err(); err != nil {
+	if err := a.redis.Del(a.t.Context(), reservation.DefaultKeyspace.Reservation(a.scope, id)).Err(); err != nil {
 		a.t.Fatal(err)
 	}
 	return id

@@ -19,7 +19,7 @@ func TestOneCommandRebuildsAnActivity(t *testing.T) {
 	s.run(exitDone, rebuildCommand, "2 of 2 sales", s.stack.Redis().Addr())
 	s.run(exitDone, rebuildCommand+" --yes --dry-run", "2 of 2 sales")
 	s.run(exitFailed, rebuildCommand+" --yes --scope "+s.sale.Tag(), "cannot be limited")
-	if s.redis.Exists(t.Context(), s.sale.MetaKey()).Val() != 0 || len(s.openTasks()) > 0 {
+	if s.redis.Exists(t.Context(), reservation.DefaultKeyspace.Meta(s.sale)).Val() != 0 || len(s.openTasks()) > 0 {
 		t.Fatalf("a preview or a refused approval has created keys or tasks: %v", s.openTasks())
 	}
 
@@ -33,7 +33,7 @@ func TestOneCommandRebuildsAnActivity(t *testing.T) {
 	})
 	t.Log(s.run(exitDone, rebuildCommand+" --yes --max 1", "Step 7 of 7", "Rebuilt and verified 2 of 2 sales"))
 	s.wantStock(s.sale, "ACTIVE", 8, 2)
-	if current := s.redis.Get(t.Context(), reservation.CurrentVersionKey(s.sale.ActivityID)).Val(); current != "1" || len(s.openTasks()) > 0 {
+	if current := s.redis.Get(t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.sale.ActivityID)).Val(); current != "1" || len(s.openTasks()) > 0 {
 		t.Errorf("the current version is %q, and the open tasks are %v", current, s.openTasks())
 	}
 	t.Log(s.run(exitDone, "report sale $ACTIVITY", "2 of 30 units are sold"))

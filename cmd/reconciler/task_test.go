@@ -83,7 +83,7 @@ func (a *approvals) run(status int, args []string, want ...string) (stdout, stde
 }
 
 func (a *approvals) reserved() string {
-	return a.redis.HGet(a.t.Context(), a.scope.StockKey(), "reserved").Val()
+	return a.redis.HGet(a.t.Context(), reservation.DefaultKeyspace.Stock(a.scope), "reserved").Val()
 }
 
 // The plan is shown before the question, and only a clear yes counts as consent.
@@ -119,9 +119,9 @@ func TestScopeSelectsItsPartOfAGatheredTask(t *testing.T) {
 		}
 	}
 	if err := errors.Join(
-		a.redis.HSet(ctx, a.scope.ReservationKey(id), "status", string(reservation.StatusEnqueued),
+		a.redis.HSet(ctx, reservation.DefaultKeyspace.Reservation(a.scope, id), "status", string(reservation.StatusEnqueued),
 			"reserved_at_ms", now-60_000, "updated_at_ms", now-60_000, "expires_at_ms", now).Err(),
-		a.redis.Do(ctx, "zadd", a.scope.IndexKey(reservation.ReservationExpiry), now, id).Err(),
+		a.redis.Do(ctx, "zadd", reservation.DefaultKeyspace.Index(a.scope, reservation.ReservationExpiry), now, id).Err(),
 		a.store.ReportTasks(ctx, reports),
 	); err != nil {
 		t.Fatal(err)

@@ -56,16 +56,16 @@ func transferCommands(client redis.UniversalClient) map[string]func(*testscript.
 	}
 	commands := map[string]func(*testscript.TestScript, bool, []string){
 		"stock": func(ts *testscript.TestScript, _ bool, args []string) {
-			ts.Check(client.HSet(context.Background(), bucket(ts, args[0]).StockKey(), args[1], args[2]).Err())
+			ts.Check(client.HSet(context.Background(), reservation.DefaultKeyspace.Stock(bucket(ts, args[0])), args[1], args[2]).Err())
 		},
 		// unmark undoes the receiver's leg, as a failover of its slot would.
 		"unmark": func(ts *testscript.TestScript, _ bool, args []string) {
 			s := bucket(ts, args[0])
-			n, err := client.HGet(context.Background(), s.TransferKey(ts.Getenv("ID")), "amount").Int64()
+			n, err := client.HGet(context.Background(), reservation.DefaultKeyspace.Transfer(s, ts.Getenv("ID")), "amount").Int64()
 			ts.Check(err)
-			ts.Check(client.Del(context.Background(), s.TransferKey(ts.Getenv("ID"))).Err())
+			ts.Check(client.Del(context.Background(), reservation.DefaultKeyspace.Transfer(s, ts.Getenv("ID"))).Err())
 			for _, field := range []string{"initial", "available"} {
-				ts.Check(client.HIncrBy(context.Background(), s.StockKey(), field, -n).Err())
+				ts.Check(client.HIncrBy(context.Background(), reservation.DefaultKeyspace.Stock(s), field, -n).Err())
 			}
 		},
 		"demand": func(ts *testscript.TestScript, _ bool, args []string) {
@@ -75,7 +75,7 @@ func transferCommands(client redis.UniversalClient) map[string]func(*testscript.
 			asking.Go(func() { // while the commands watch
 				for i := 0; ; i++ {
 					request := fmt.Sprint("q", i)
-					_ = client.HSet(context.Background(), s.RequestKey(request), request, "15||0|SOLD_OUT|u").Err() // the next write covers it
+					_ = client.HSet(context.Background(), reservation.DefaultKeyspace.Request(s, request), request, "15||0|SOLD_OUT|u").Err() // the next write covers it
 					select {
 					case <-end:
 						return

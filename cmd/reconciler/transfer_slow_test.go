@@ -70,7 +70,7 @@ func TestSlowTransferKilled(t *testing.T) {
 	var sum int64
 	for bucket := range int64(3) {
 		s := reservation.Scope{ActivityID: scope.ActivityID, SKUID: scope.SKUID, Version: 1, Bucket: bucket}
-		n, err := client.HGet(t.Context(), s.StockKey(), "available").Int64()
+		n, err := client.HGet(t.Context(), reservation.DefaultKeyspace.Stock(s), "available").Int64()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -131,7 +131,7 @@ func TestReconcileOnATerminal(t *testing.T) {
 	id := r.order("u1")
 	args := []string{"reconcile", "--deep", "--repair", "--output", "json"}
 	status := func() reservation.Status {
-		return reservation.Status(r.redis.HGet(t.Context(), r.scope.ReservationKey(id), "status").Val())
+		return reservation.Status(r.redis.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(r.scope, id), "status").Val())
 	}
 	for answer, want := range map[string]int{"n\n": exitDrift, "\n": exitDrift, "\x03": exitDrift} { // ^C is a no
 		x := r.onTerminal(args...)

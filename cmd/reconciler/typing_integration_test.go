@@ -146,13 +146,13 @@ func TestScopeListTellsWhatIsOnSale(t *testing.T) {
 	s := newOwnShop(t, 6)
 	s.shift(s.at(1, 1), -10, 10)
 	s.shift(s.at(1, 2), 1, 0)
-	s.inRedis("del", s.at(1, 3).StockKey())
+	s.inRedis("del", reservation.DefaultKeyspace.Stock(s.at(1, 3)))
 	s.run(exitDone, "scope pause $SKU --version 1 --bucket 4")
 	s.run(exitDone, "scope close $SKU --version 1 --bucket 5")
 	s.wantSale("on_sale", "sold_out", "damaged", "damaged", "paused", "closed")
-	s.inRedis("del", reservation.CurrentVersionKey(s.scope.ActivityID))
+	s.inRedis("del", reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID))
 	s.run(exitDone, "scope list --bucket 0", "no current version")
-	s.inRedis("set", reservation.CurrentVersionKey(s.scope.ActivityID), "v1")
+	s.inRedis("set", reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID), "v1")
 	s.run(exitDone, "scope list --bucket 0", "unknown", "read the current version")
 }
 

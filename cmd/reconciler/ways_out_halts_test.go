@@ -41,7 +41,7 @@ var waysOutOfHalts = []wayOut{
 	}, steps: []step{skipped, typed}},
 	{kind: "release_storm", cause: "not_refenced", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.failOverPostgres()
-		s.inRedis("hdel", s.sale.RequestKey("ann"), "ann")
+		s.inRedis("hdel", reservation.DefaultKeyspace.Request(s.sale, "ann"), "ann")
 	}, steps: []step{typed}},
 	{kind: "postgres_changed", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.failOverPostgres()
@@ -141,7 +141,7 @@ func (s *troubledShop) dropMessages(users []string) {
 	sentAt := time.Now().Add(-2 * time.Minute).UnixMilli()
 	for _, user := range users {
 		s.expire(user, reservation.StatusEnqueued)
-		s.inRedis("hset", s.sale.ReservationKey(user), "reserved_at_ms", sentAt, "updated_at_ms", sentAt)
+		s.inRedis("hset", reservation.DefaultKeyspace.Reservation(s.sale, user), "reserved_at_ms", sentAt, "updated_at_ms", sentAt)
 		s.send(s.route.topic, "reservation_id", user)
 	}
 	dropped := 0

@@ -61,10 +61,12 @@ var waysOutOfMessages = []wayOut{
 		s.set(`ROCKETMQ_BODY={"reservation_id":"${reservation_id}","address":${address}}`)
 		s.reserve(s.sale, "ann")
 		s.startConsumer()
-	}, steps: []step{byHand(func(s *troubledShop) { s.inRedis("hset", s.sale.ReservationKey("ann"), "address", 7) })}},
+	}, steps: []step{byHand(func(s *troubledShop) {
+		s.inRedis("hset", reservation.DefaultKeyspace.Reservation(s.sale, "ann"), "address", 7)
+	})}},
 	{kind: "retention_risk", raisedBy: noTask, stage: func(s *troubledShop) {
 		s.reserve(s.sale, "ann")
-		s.inRedis("hset", s.sale.MetaKey(), "retention_until_ms", time.Now().Add(5*time.Hour).UnixMilli())
+		s.inRedis("hset", reservation.DefaultKeyspace.Meta(s.sale), "retention_until_ms", time.Now().Add(5*time.Hour).UnixMilli())
 	}, steps: []step{typedThen((*troubledShop).startConsumer)}},
 }
 
@@ -84,8 +86,8 @@ func (r messageRoute) settings() []string {
 func (s *troubledShop) expire(user string, statuses ...reservation.Status) {
 	s.reserve(s.sale, user, statuses...)
 	now := time.Now().UnixMilli()
-	s.inRedis("hset", s.sale.ReservationKey(user), "expires_at_ms", now)
-	s.inRedis("zadd", s.sale.IndexKey(reservation.ReservationExpiry), now, user)
+	s.inRedis("hset", reservation.DefaultKeyspace.Reservation(s.sale, user), "expires_at_ms", now)
+	s.inRedis("zadd", reservation.DefaultKeyspace.Index(s.sale, reservation.ReservationExpiry), now, user)
 }
 
 // send stores the users' messages in a topic, as the gateway does. field names the reservation in the body.

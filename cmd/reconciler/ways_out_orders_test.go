@@ -84,7 +84,7 @@ var waysOutOfOrders = []wayOut{
 	}, steps: []step{typed}},
 	{kind: "order_without_claim", stage: func(s *troubledShop) { s.pastTheTrigger(func() { s.sell("ann") }) }, steps: []step{typed, typed}},
 	{kind: "order_renumbered", raisedBy: noTask, stage: func(s *troubledShop) {
-		s.inRedis("hset", s.sale.ReservationKey("zoe"), "order_id", "draft-1")
+		s.inRedis("hset", reservation.DefaultKeyspace.Reservation(s.sale, "zoe"), "order_id", "draft-1")
 	}, steps: []step{typed}},
 	{kind: "order_without_version", stage: func(s *troubledShop) {
 		s.installView("activity_version,", "NULL::bigint AS activity_version,")

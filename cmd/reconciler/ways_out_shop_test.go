@@ -281,7 +281,7 @@ func (s *troubledShop) allIsWell() error {
 	if tasks := s.openTasks(); len(tasks) > 0 {
 		return fmt.Errorf("tasks are open: %v", tasks)
 	}
-	if waiting := s.redis.ZRange(s.t.Context(), s.sale.IndexKey(reservation.ReservationExpiry), 0, -1).Val(); len(waiting) > 0 {
+	if waiting := s.redis.ZRange(s.t.Context(), reservation.DefaultKeyspace.Index(s.sale, reservation.ReservationExpiry), 0, -1).Val(); len(waiting) > 0 {
 		return fmt.Errorf("still undecided: %v", waiting)
 	}
 	var status struct{ Headline json.RawMessage }

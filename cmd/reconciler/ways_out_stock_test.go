@@ -3,15 +3,18 @@ package main
 import (
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 var waysOutOfStock = []wayOut{
 	{kind: "config_missing", name: "rebuilt", buckets: 2, raisedBy: theDaemon, stage: (*troubledShop).loseActivity, steps: []step{typed, typed}},
 	{kind: "config_missing", name: "restored", stage: func(s *troubledShop) {
-		s.inRedis("rename", s.sale.StockKey(), s.sale.StockKey()+":backup")
-	}, steps: []step{skipped, typed, byHand(func(s *troubledShop) { s.inRedis("rename", s.sale.StockKey()+":backup", s.sale.StockKey()) })}},
+		s.inRedis("rename", reservation.DefaultKeyspace.Stock(s.sale), reservation.DefaultKeyspace.Stock(s.sale)+":backup")
+	}, steps: []step{skipped, typed, byHand(func(s *troubledShop) {
+		s.inRedis("rename", reservation.DefaultKeyspace.Stock(s.sale)+":backup", reservation.DefaultKeyspace.Stock(s.sale))
+	})}},
 	{kind: "config_missing", name: "given up", stage: func(s *troubledShop) {
-		s.inRedis("del", s.sale.StockKey(), s.sale.MetaKey())
+		s.inRedis("del", reservation.DefaultKeyspace.Stock(s.sale), reservation.DefaultKeyspace.Meta(s.sale))
 		s.run(exitIncomplete, "scope show $SKU --version 1")
 	}, steps: []step{skipped, typed, skipped, typedThen(func(s *troubledShop) {
 		s.run(exitDone, "scope show $SKU --version 1")
@@ -31,7 +34,7 @@ var waysOutOfStock = []wayOut{
 	{kind: "count_drift", cause: "units_held_by_nobody", stage: func(s *troubledShop) { s.shift(s.sale, -1, 1) }, steps: []step{typed, typed, typed}},
 	{kind: "count_drift", cause: "beside_deficit", stage: func(s *troubledShop) {
 		s.failOver(s.sale, "zoe")
-		s.inRedis("hset", s.sale.RequestKey("zoe"), "zoe", "10|zoe|-1|ORDER_CANCELLED|zoe") // returned, and paid late
+		s.inRedis("hset", reservation.DefaultKeyspace.Request(s.sale, "zoe"), "zoe", "10|zoe|-1|ORDER_CANCELLED|zoe") // returned, and paid late
 		s.shift(s.sale, -10, 10)
 	}, steps: []step{typed, typed, typed}},
 	{kind: "deficit", stage: func(s *troubledShop) {
@@ -82,11 +85,13 @@ var waysOutOfStock = []wayOut{
 	{kind: "cancelled_order_holds_stock", cause: "sold_out", name: "returns", raisedBy: theDaemon, stage: (*troubledShop).sellOutAndCancel, steps: []step{
 		func(s *troubledShop, _ []string) { s.set("RETURNS_ENABLED=true") },
 	}},
-	{kind: "state_regressed", stage: func(s *troubledShop) { s.inRedis("hset", s.sale.MetaKey(), "state", "PAUSED") }, steps: []step{typed, skipped, either(2)}},
+	{kind: "state_regressed", stage: func(s *troubledShop) { s.inRedis("hset", reservation.DefaultKeyspace.Meta(s.sale), "state", "PAUSED") }, steps: []step{typed, skipped, either(2)}},
 	{kind: "times_changed", stage: func(s *troubledShop) {
 		s.sql(`UPDATE seckill.scope SET imported = true`)
-		s.inRedis("hincrby", s.sale.MetaKey(), "retention_until_ms", 60_000)
-	}, steps: []step{typed, byHand(func(s *troubledShop) { s.inRedis("hincrby", s.sale.MetaKey(), "retention_until_ms", -60_000) })}},
+		s.inRedis("hincrby", reservation.DefaultKeyspace.Meta(s.sale), "retention_until_ms", 60_000)
+	}, steps: []step{typed, byHand(func(s *troubledShop) {
+		s.inRedis("hincrby", reservation.DefaultKeyspace.Meta(s.sale), "retention_until_ms", -60_000)
+	})}},
 	{kind: "times_changed", name: "kept longer", stage: func(s *troubledShop) {
 		s.sql(`UPDATE seckill.scope SET imported = true, retention_until = retention_until - interval '1 minute'`)
 	}, steps: []step{skipped, skipped, typed}},
@@ -121,17 +126,19 @@ var waysOutOfStock = []wayOut{
 	}, steps: []step{typed, typed, typed}},
 	{kind: "transfer_conflict", cause: "marker", buckets: 2, stage: func(s *troubledShop) {
 		s.sendUnitsOff()
-		s.inRedis("hset", s.sale.TransferKey(s.fill["TRANSFER"]), "amount", 9)
-	}, steps: []step{typed, byHand(func(s *troubledShop) { s.inRedis("hset", s.sale.TransferKey(s.fill["TRANSFER"]), "amount", 2) })}},
+		s.inRedis("hset", reservation.DefaultKeyspace.Transfer(s.sale, s.fill["TRANSFER"]), "amount", 9)
+	}, steps: []step{typed, byHand(func(s *troubledShop) {
+		s.inRedis("hset", reservation.DefaultKeyspace.Transfer(s.sale, s.fill["TRANSFER"]), "amount", 2)
+	})}},
 	{kind: "transfer_stranded", raisedBy: theDaemon, buckets: 2, stage: func(s *troubledShop) {
 		s.sendUnitsOff()
-		s.inRedis("del", s.at(1, 1).StockKey(), s.at(1, 1).MetaKey())
+		s.inRedis("del", reservation.DefaultKeyspace.Stock(s.at(1, 1)), reservation.DefaultKeyspace.Meta(s.at(1, 1)))
 		s.run(exitDone, "scope close $SKU --version 1 --bucket 1 --reason lost")
 	}, steps: []step{typed, typed}},
 }
 
 func (s *troubledShop) addStockByHand() {
-	s.inRedis("hincrby", s.sale.StockKey(), "initial", 2)
+	s.inRedis("hincrby", reservation.DefaultKeyspace.Stock(s.sale), "initial", 2)
 	s.shift(s.sale, 2, 0)
 }
 

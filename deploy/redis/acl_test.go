@@ -158,7 +158,7 @@ func (s *shop) gateway() *client.Gateway {
 		s.t.Fatal(err)
 	}
 	rdb := s.as("seckill-gateway")
-	if _, err := rdb.Get(s.t.Context(), reservation.CurrentVersionKey(s.scope.ActivityID)).Result(); err != nil && err != redis.Nil { //nolint:errorlint // the library returns it as it is
+	if _, err := rdb.Get(s.t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID)).Result(); err != nil && err != redis.Nil { //nolint:errorlint // the library returns it as it is
 		s.t.Error(err)
 	}
 	g, err := client.NewGateway(rdb, catalog, client.Options{Budget: stacktest.Patience, Timeout: stacktest.Patience})
@@ -174,7 +174,7 @@ func TestUsersWorkInAnotherDatabase(t *testing.T) {
 	s := open(t, stacktest.RedisTarget{Addrs: []string{stacktest.Shared(t).Redis().Addr()}})
 	for _, role := range []string{"seckill-gateway", "seckill-consumer", "seckill-daemon", "seckill-reader"} {
 		c := redis.NewClient(&redis.Options{Addr: s.target.Addrs[0], DB: 3, Username: role + s.suffix, Password: password, ReadTimeout: stacktest.Patience})
-		if err := c.Exists(t.Context(), s.scope.ReservationKey("r")).Err(); err != nil {
+		if err := c.Exists(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, "r")).Err(); err != nil {
 			t.Errorf("%s: %v", role, err)
 		}
 		_ = c.Close()
@@ -239,12 +239,12 @@ func TestGatewayRole(t *testing.T) {
 			t.Error(err)
 		}
 		c := s.as("seckill-gateway")
-		events := c.Subscribe(t.Context(), s.scope.EventsChannel())
+		events := c.Subscribe(t.Context(), reservation.DefaultKeyspace.Events(s.scope))
 		defer func() { _ = events.Close() }()
 		if _, err := events.Receive(t.Context()); err != nil {
 			t.Error(err)
 		}
-		if err := c.Publish(t.Context(), s.scope.EventsChannel(), reservation.NoticeSoldOut).Err(); err != nil {
+		if err := c.Publish(t.Context(), reservation.DefaultKeyspace.Events(s.scope), reservation.NoticeSoldOut).Err(); err != nil {
 			t.Error(err)
 		}
 		if denied := s.denied("seckill-gateway"); len(denied) > 0 {
@@ -260,8 +260,8 @@ func TestGatewayRole(t *testing.T) {
 			t.Error("the gateway gave a unit back")
 		}
 		s.mayNot("seckill-gateway",
-			[]any{"del", s.scope.StockKey()}, []any{"set", reservation.CurrentVersionKey(s.scope.ActivityID), "9"},
-			[]any{"hset", s.scope.TransferKey("x"), "amount", "1"}, []any{"hgetall", s.scope.StockKey()}, []any{"publish", "other", "x"}, []any{"zcard", s.scope.IndexKey(reservation.SendPending)})
+			[]any{"del", reservation.DefaultKeyspace.Stock(s.scope)}, []any{"set", reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID), "9"},
+			[]any{"hset", reservation.DefaultKeyspace.Transfer(s.scope, "x"), "amount", "1"}, []any{"hgetall", reservation.DefaultKeyspace.Stock(s.scope)}, []any{"publish", "other", "x"}, []any{"zcard", reservation.DefaultKeyspace.Index(s.scope, reservation.SendPending)})
 	})
 }
 
@@ -291,9 +291,9 @@ func TestConsumerRole(t *testing.T) {
 			t.Errorf("denied: %v", denied)
 		}
 		s.mayNot("seckill-consumer",
-			[]any{"hmget", s.scope.StockKey(), "available"}, []any{"hset", s.scope.StockKey(), "available", "1"}, []any{"hget", s.scope.MetaKey(), "state"},
-			[]any{"get", s.scope.UserKey("u0")}, []any{"set", s.scope.SoldOutKey(), "1"}, []any{"del", s.scope.ReservationKey("x")},
-			[]any{"hset", s.scope.RequestShardKey(0), "q", "x"}, []any{"publish", s.scope.EventsChannel(), "available"})
+			[]any{"hmget", reservation.DefaultKeyspace.Stock(s.scope), "available"}, []any{"hset", reservation.DefaultKeyspace.Stock(s.scope), "available", "1"}, []any{"hget", reservation.DefaultKeyspace.Meta(s.scope), "state"},
+			[]any{"get", reservation.DefaultKeyspace.User(s.scope, "u0")}, []any{"set", reservation.DefaultKeyspace.SoldOut(s.scope), "1"}, []any{"del", reservation.DefaultKeyspace.Reservation(s.scope, "x")},
+			[]any{"hset", reservation.DefaultKeyspace.RequestShard(s.scope, 0), "q", "x"}, []any{"publish", reservation.DefaultKeyspace.Events(s.scope), "available"})
 	})
 }
 
@@ -303,14 +303,14 @@ func TestReaderRole(t *testing.T) {
 		s.sell(s.gateway(), "u1")
 		c := s.as("seckill-reader")
 		for _, args := range [][]any{
-			{"hgetall", s.scope.StockKey()},
-			{"hgetall", s.scope.MetaKey()},
-			{"get", s.scope.UserKey("u1")},
-			{"zrange", s.scope.IndexKey(reservation.SendPending), "0", "-1"},
-			{"zcard", s.scope.IndexKey(reservation.ReservationExpiry)},
-			{"hlen", s.scope.RequestShardKey(3)},
-			{"memory", "usage", s.scope.StockKey()},
-			{"pttl", s.scope.MetaKey()},
+			{"hgetall", reservation.DefaultKeyspace.Stock(s.scope)},
+			{"hgetall", reservation.DefaultKeyspace.Meta(s.scope)},
+			{"get", reservation.DefaultKeyspace.User(s.scope, "u1")},
+			{"zrange", reservation.DefaultKeyspace.Index(s.scope, reservation.SendPending), "0", "-1"},
+			{"zcard", reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry)},
+			{"hlen", reservation.DefaultKeyspace.RequestShard(s.scope, 3)},
+			{"memory", "usage", reservation.DefaultKeyspace.Stock(s.scope)},
+			{"pttl", reservation.DefaultKeyspace.Meta(s.scope)},
 			{"info"},
 			{"slowlog", "get", "1"},
 			{"latency", "latest"},
@@ -321,9 +321,9 @@ func TestReaderRole(t *testing.T) {
 			}
 		}
 		s.mayNot("seckill-reader",
-			[]any{"hset", s.scope.StockKey(), "available", "1"}, []any{"set", s.scope.SoldOutKey(), "1"}, []any{"del", s.scope.StockKey()},
+			[]any{"hset", reservation.DefaultKeyspace.Stock(s.scope), "available", "1"}, []any{"set", reservation.DefaultKeyspace.SoldOut(s.scope), "1"}, []any{"del", reservation.DefaultKeyspace.Stock(s.scope)},
 			[]any{"eval", "return 1", "0"}, []any{"evalsha", strings.Repeat("0", 40), "0"},
-			[]any{"publish", s.scope.EventsChannel(), "available"}, []any{"pexpireat", s.scope.StockKey(), "1"})
+			[]any{"publish", reservation.DefaultKeyspace.Events(s.scope), "available"}, []any{"pexpireat", reservation.DefaultKeyspace.Stock(s.scope), "1"})
 	})
 }
 
@@ -360,7 +360,7 @@ func TestDaemonRole(t *testing.T) {
 				t.Errorf("sizes: %+v", k)
 			}
 		}
-		if err := store.RaiseVersion(t.Context(), reservation.CurrentVersionKey(s.scope.ActivityID), 1, time.Now().Add(time.Hour)); err != nil {
+		if err := store.RaiseVersion(t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID), 1, time.Now().Add(time.Hour)); err != nil {
 			t.Error(err)
 		}
 		if err := store.SetNextVersions(t.Context(), map[reservation.Scope]int64{s.scope: 2}); err != nil {
@@ -375,7 +375,7 @@ func TestDaemonRole(t *testing.T) {
 		if denied := s.denied("seckill-daemon"); len(denied) > 0 {
 			t.Errorf("denied: %v", denied)
 		}
-		s.mayNot("seckill-daemon", []any{"set", "seckill:other", "1"}, []any{"publish", "other", "x"}, []any{"rename", s.scope.StockKey(), s.scope.MetaKey()})
+		s.mayNot("seckill-daemon", []any{"set", "seckill:other", "1"}, []any{"publish", "other", "x"}, []any{"rename", reservation.DefaultKeyspace.Stock(s.scope), reservation.DefaultKeyspace.Meta(s.scope)})
 		for _, n := range prober.Nodes(t.Context(), redisstore.Full) { // refused commands are only reported
 			if n.Role == servicehealth.RoleMaster && (n.Settings == nil || n.Settings.AllRights || n.Refused["CONFIG GET"] == nil) {
 				t.Errorf("%s: %+v, refused %v", n.Addr, n.Settings, n.Refused)
@@ -433,12 +433,12 @@ func (s *shop) daemonScripts(c redis.UniversalClient, g *client.Gateway) {
 	s.t.Helper()
 	now, scope := time.Now().UnixMilli(), s.scope
 	released, stays, orphan := s.sell(g, "u1"), s.sell(g, "u2"), s.sell(g, "u3")
-	if err := s.admin.Del(s.t.Context(), scope.ReservationKey(orphan.ID)).Err(); err != nil {
+	if err := s.admin.Del(s.t.Context(), reservation.DefaultKeyspace.Reservation(scope, orphan.ID)).Err(); err != nil {
 		s.t.Fatal(err)
 	}
 	status := func(id string, want reservation.Status) {
 		s.t.Helper()
-		if got := s.admin.HGet(s.t.Context(), scope.ReservationKey(id), "status").Val(); got != string(want) {
+		if got := s.admin.HGet(s.t.Context(), reservation.DefaultKeyspace.Reservation(scope, id), "status").Val(); got != string(want) {
 			s.t.Errorf("%s is %s, want %s", id, got, want)
 		}
 	}
@@ -503,10 +503,10 @@ func (s *shop) daemonScripts(c redis.UniversalClient, g *client.Gateway) {
 	})
 	run(func(b *lua.Batch) func() error { return get(b.TransferRead(scope, []string{"t1", "t2"})) })
 	run(func(b *lua.Batch) func() error {
-		return get(b.ScanPage(scope, lua.ScanPageArgs{Key: scope.RequestShardKey(0), Kind: lua.ScanHash, Count: 10}))
+		return get(b.ScanPage(scope, lua.ScanPageArgs{Key: reservation.DefaultKeyspace.RequestShard(scope, 0), Kind: lua.ScanHash, Count: 10}))
 	})
 	run(func(b *lua.Batch) func() error {
-		return get(b.ScanPage(scope, lua.ScanPageArgs{Key: scope.IndexKey(reservation.ReservationExpiry), Kind: lua.ScanSortedSet, Count: 10}))
+		return get(b.ScanPage(scope, lua.ScanPageArgs{Key: reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), Kind: lua.ScanSortedSet, Count: 10}))
 	})
 	run(func(b *lua.Batch) func() error {
 		return get(b.SetState(scope, lua.SetStateArgs{Expected: lua.StateActive, Target: lua.StatePaused}))
@@ -514,14 +514,14 @@ func (s *shop) daemonScripts(c redis.UniversalClient, g *client.Gateway) {
 	run(func(b *lua.Batch) func() error {
 		return get(b.SetTimes(scope, lua.SetTimesArgs{StartsAtMS: now, EndsAtMS: now + 60_000}))
 	})
-	values := s.admin.HMGet(s.t.Context(), scope.StockKey(), "initial", "available", "reserved", "released_total").Val()
+	values := s.admin.HMGet(s.t.Context(), reservation.DefaultKeyspace.Stock(scope), "initial", "available", "reserved", "released_total").Val()
 	text := func(i int) string { v, _ := values[i].(string); return v }
 	run(func(b *lua.Batch) func() error {
 		return get(b.Recount(scope, lua.RecountArgs{
 			Seen: lua.StockText{Initial: text(0), Available: text(1), Reserved: text(2), ReleasedTotal: text(3)}, Initial: 3, Reserved: 3,
 		}))
 	})
-	if s.admin.HGet(s.t.Context(), scope.StockKey(), "initial").Val() != "3" {
+	if s.admin.HGet(s.t.Context(), reservation.DefaultKeyspace.Stock(scope), "initial").Val() != "3" {
 		s.t.Error("the recount was not made")
 	}
 	other := scope

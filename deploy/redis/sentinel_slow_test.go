@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // The test applies the README's steps to a running Sentinel group, and then kills its master.
@@ -52,7 +53,7 @@ func TestSlowSentinelFailsOverUnderTheACLFile(t *testing.T) {
 	settings := saletest.Redis(group.SentinelAddrs()...)
 	settings.Sentinel.Master, settings.Username, settings.Password = devstack.SentinelMaster, "seckill-daemon", password
 	_, daemon := saletest.Store(t, settings, stacktest.Patience)
-	key := stacktest.Scope(t).StockKey()
+	key := reservation.DefaultKeyspace.Stock(stacktest.Scope(t))
 	must(daemon.Mutating.HSet(ctx, key, "available", 7).Err())
 	await(t, "the replica has the write", func() error { return replica.HGet(ctx, key, "available").Err() })
 	nothingDenied(t, master)

@@ -41,13 +41,13 @@ func TestGateway(t *testing.T) {
 		t.Run(target.Name, func(t *testing.T) {
 			t.Parallel()
 			buy(t, binary, target, func(rdb redis.UniversalClient, scope reservation.Scope) error {
-				return rdb.Set(t.Context(), reservation.CurrentVersionKey(scope.ActivityID), scope.Version, time.Hour).Err()
+				return rdb.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(scope.ActivityID), scope.Version, time.Hour).Err()
 			})
 		})
 		t.Run(target.Name+", a sale without its bucket count", func(t *testing.T) {
 			t.Parallel()
 			buy(t, binary, target, func(rdb redis.UniversalClient, scope reservation.Scope) error {
-				return rdb.HDel(t.Context(), scope.MetaKey(), "buckets").Err()
+				return rdb.HDel(t.Context(), reservation.DefaultKeyspace.Meta(scope), "buckets").Err()
 			})
 		})
 	}
@@ -99,13 +99,13 @@ func sellOutWhileASlotMoves(t *testing.T, binary string) {
 	}
 	sell(0, buyers[:]...)
 
-	owner, err := cluster.Owner(t.Context(), scope.StockKey())
+	owner, err := cluster.Owner(t.Context(), reservation.DefaultKeyspace.Stock(scope))
 	check(err)
 	masters, err := cluster.Masters(t.Context())
 	check(err)
-	move, err := cluster.MoveSlot(t.Context(), scope.StockKey(), slices.DeleteFunc(masters, func(m *devstack.Service) bool { return m == owner })[0])
+	move, err := cluster.MoveSlot(t.Context(), reservation.DefaultKeyspace.Stock(scope), slices.DeleteFunc(masters, func(m *devstack.Service) bool { return m == owner })[0])
 	check(err)
-	for n, step := range []func(context.Context) error{func(ctx context.Context) error { return move.Keys(ctx, scope.StockKey()) }, move.Rest} {
+	for n, step := range []func(context.Context) error{func(ctx context.Context) error { return move.Keys(ctx, reservation.DefaultKeyspace.Stock(scope)) }, move.Rest} {
 		check(step(t.Context()))
 		if code := ask(buyers[0][1+n]); code != client.CodeSystemBusy {
 			t.Errorf("a buyer of the moving bucket is told %v", code)
@@ -117,7 +117,7 @@ func sellOutWhileASlotMoves(t *testing.T, binary string) {
 		sell(n, buyers[:]...)
 	}
 	for scope.Bucket = range buckets {
-		if stock := rdb.HGetAll(t.Context(), scope.StockKey()).Val(); stock["available"] != "0" || stock["reserved"] != strconv.Itoa(perBucket) {
+		if stock := rdb.HGetAll(t.Context(), reservation.DefaultKeyspace.Stock(scope)).Val(); stock["available"] != "0" || stock["reserved"] != strconv.Itoa(perBucket) {
 			t.Errorf("bucket %d: %v", scope.Bucket, stock)
 		}
 	}
@@ -182,7 +182,7 @@ func buy(t *testing.T, binary string, target stacktest.RedisTarget, prepare func
 // sent returns "" if the user's reservation is marked ENQUEUED, and otherwise describes its status.
 func sent(t *testing.T, rdb redis.UniversalClient, scope reservation.Scope, id, user string) (missing string) {
 	t.Helper()
-	fields, err := rdb.HGetAll(t.Context(), scope.ReservationKey(id)).Result()
+	fields, err := rdb.HGetAll(t.Context(), reservation.DefaultKeyspace.Reservation(scope, id)).Result()
 	if err != nil {
 		t.Fatal(err)
 	}

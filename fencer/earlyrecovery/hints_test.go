@@ -231,11 +231,11 @@ func TestOnlyAnAbsentMessageIsResentAndOnlyOnce(t *testing.T) {
 
 	for _, count := range []int{1, 900} {
 		for message, want := range map[reservation.MessageEvidence]int{
-			{State: reservation.MessageAbsent}:                                   1,
-			{State: reservation.MessageAbsent, Probing: reservation.ProbeNeeded}: 1,
-			{State: reservation.MessagePending}:                                  0,
-			reservation.UnknownMessages("broker_missing"):                        0,
-			reservation.UnknownMessages(reservation.CauseRetentionPassed):        0,
+			{State: reservation.MessageAbsent}:                                                                      1,
+			{State: reservation.MessageAbsent, Probing: reservation.ProbeNeeded}:                                    1,
+			{State: reservation.MessagePending}:                                                                     0,
+			reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: "broker_missing"}:                 0,
+			reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: reservation.CauseRetentionPassed}: 0,
 		} {
 			inShop(t, func(s *shop) {
 				for range count {
@@ -260,7 +260,7 @@ func TestAfterAnOutageItResendsOnlyWhatTheWalkCannot(t *testing.T) {
 	for probing, want := range map[reservation.Probing]int{reservation.NoProbe: 0, reservation.ProbeNeeded: 1} {
 		inShop(t, func(s *shop) {
 			b := s.reserve("x")
-			b.message = reservation.UnknownMessages("broker_missing")
+			b.message = reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: "broker_missing"}
 			s.run(40)
 
 			b.message = reservation.MessageEvidence{State: reservation.MessageAbsent, Probing: probing}

@@ -101,7 +101,7 @@ func TestPaidAndCancelledOrdersAreShownWithoutRedis(t *testing.T) {
 	s.sellUnits(tee, 5)
 	s.exec(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE user_id = 'buyer-7-0'`)
 	s.exec(`SELECT shop.pay_order(order_id) FROM shop.orders WHERE user_id IN ('buyer-7-1', 'buyer-7-2')`)
-	s.redis.Del(t.Context(), tee.MetaKey(), tee.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(tee), reservation.DefaultKeyspace.Stock(tee))
 	reads(t, s.browser(readToken).page(s.activityPath()), "Paid 2 Unpaid", "Available ≥ 200", "Cancelled orders 1 Still", "– 2 –")
 }
 
@@ -127,7 +127,7 @@ func TestARollAfterCancellationsShowsTheUnitsOnSale(t *testing.T) {
 	}
 
 	tee.Version = 7
-	s.redis.Del(t.Context(), tee.MetaKey(), tee.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(tee), reservation.DefaultKeyspace.Stock(tee))
 	reads(t, v.page(versionPath(tee)), "rolled to v8", "needs no repair", "!unreadable")
 }
 

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAPageUsesOneReading(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	s.redis.HSet(t.Context(), s.sellToo("gone")[0].StockKey(), "available", 0, "reserved", 50)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(s.sellToo("gone")[0]), "available", 0, "reserved", 50)
 	if _, err := s.daemon.Monitor.Samples(t.Context()); err != nil {
 		t.Fatal(err)
 	}

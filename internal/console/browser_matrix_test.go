@@ -232,7 +232,7 @@ func newStage(t *testing.T) *staged {
 		s.sell(reservation.Scope{ActivityID: "10003", SKUID: strconv.Itoa(88020 + i)}, 1, 500, 1)
 	}
 	s.trade(t)
-	s.redis.HIncrBy(t.Context(), broken.StockKey(), "available", 3)
+	s.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(broken), "available", 3)
 	s.orphan, s.task = s.shop.orphan()
 	s.work(t)
 	runs, err := s.daemon.Postgres.Runs.List(t.Context(), pgstore.RunFilter{Limit: 2})
@@ -312,8 +312,8 @@ func (s *staged) trade(t *testing.T) {
 	// Make every reservation due for one pass, so that messages are sent and orders marked without waiting for expiry.
 	expiry := func(score int64) {
 		for _, scope := range s.spec.Scopes() {
-			for _, id := range s.redis.ZRange(t.Context(), scope.IndexKey(reservation.ReservationExpiry), 0, -1).Val() {
-				s.redis.ZAdd(t.Context(), scope.IndexKey(reservation.ReservationExpiry), redis.Z{Score: float64(score), Member: id})
+			for _, id := range s.redis.ZRange(t.Context(), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), 0, -1).Val() {
+				s.redis.ZAdd(t.Context(), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), redis.Z{Score: float64(score), Member: id})
 			}
 		}
 	}

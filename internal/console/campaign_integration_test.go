@@ -22,7 +22,7 @@ func TestAnActivityIsChangedWholeOrInPart(t *testing.T) {
 	s := newShop(t)
 	s.reserveFor("waiting", time.Hour)
 	lost := s.sellToo("bread", "milk", "lost")[2]
-	s.redis.Del(t.Context(), lost.MetaKey(), lost.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(lost), reservation.DefaultKeyspace.Stock(lost))
 	v, page := s.browser(changeToken), s.activityPath()
 	reads(t, v.page("/"), "Activities", "selling 3 cannot sell 1 ≥ 0 ≥ 299")
 	reads(t, v.page(page), "1 sale cannot sell", "Close lost buckets", "to all 4", "lost cannot sell", "– –", "sku selling 0 0 199")
@@ -183,7 +183,7 @@ func TestAGroupOfOrphansIsApproved(t *testing.T) {
 	s := newShop(t)
 	for i := range 8 { // enough for both buckets
 		user := fmt.Sprint("orphan-", i)
-		s.redis.Del(t.Context(), s.scopeOf(user).ReservationKey(s.reserve(user)))
+		s.redis.Del(t.Context(), reservation.DefaultKeyspace.Reservation(s.scopeOf(user), s.reserve(user)))
 	}
 	s.daemon.Once(t.Context())
 	tasks, err := s.daemon.Postgres.Tasks.List(t.Context(), pgstore.TaskFilter{Kinds: []string{"orphan_member"}, States: pgstore.Unresolved})
@@ -203,7 +203,7 @@ func TestAdviceIsAButton(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	lost := s.sellToo("lost")[0]
-	s.redis.Del(t.Context(), lost.MetaKey(), lost.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(lost), reservation.DefaultKeyspace.Stock(lost))
 	task, v := fmt.Sprint("/tasks/", s.ask(lost, "config_missing", "")), s.browser(changeToken)
 	reads(t, s.browser(readToken).page(task), "reconciler scope close", "!End permanently")
 	page := v.page(task)

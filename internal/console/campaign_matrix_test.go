@@ -119,7 +119,7 @@ func (c *campaign) wantInRedis(state lua.State, want int) {
 	c.t.Helper()
 	n := 0
 	for i := range campaignSKUs {
-		meta := c.redis.HGetAll(c.t.Context(), c.scope(i).MetaKey()).Val()
+		meta := c.redis.HGetAll(c.t.Context(), reservation.DefaultKeyspace.Meta(c.scope(i))).Val()
 		if meta["state"] == string(state) && meta["ends_at_ms"] == strconv.FormatInt(c.ends.UnixMilli(), 10) {
 			n++
 		}
@@ -219,7 +219,7 @@ func (c *campaign) decideGroup() {
 	c.spec.ActivityID, c.spec.Version, c.spec.Buckets = c.activity, 1, 1
 	for i := range campaignSKUs {
 		c.spec.SKUID = c.scope(i).SKUID
-		c.redis.Del(c.t.Context(), c.scope(i).ReservationKey(c.reserve("buyer")))
+		c.redis.Del(c.t.Context(), reservation.DefaultKeyspace.Reservation(c.scope(i), c.reserve("buyer")))
 	}
 	c.daemon.Once(c.t.Context())
 	c.b.visit("/")

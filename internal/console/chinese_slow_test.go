@@ -22,9 +22,9 @@ func TestSlowChinesePagesHaveNoEnglish(t *testing.T) {
 	s.buy(t, "buyer", s.reserveFor("buyer", time.Hour))
 	s.reserveFor("waiting", time.Hour)
 	broken := s.sell(reservation.Scope{ActivityID: s.spec.ActivityID, SKUID: "88002"}, 7, 200, 2).Scopes()
-	s.redis.HIncrBy(t.Context(), broken[0].StockKey(), "available", 3)
+	s.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(broken[0]), "available", 3)
 	lost := s.sell(reservation.Scope{ActivityID: s.spec.ActivityID, SKUID: "88003"}, 7, 10, 1).Scopes()[0]
-	s.redis.Del(t.Context(), lost.MetaKey(), lost.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(lost), reservation.DefaultKeyspace.Stock(lost))
 	s.exec(`UPDATE shop.stock SET sold = sold + 5 WHERE sku_id = $1`, s.spec.SKUID)
 	s.orphan()
 

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // An operator chooses the action on the task's page, and a program in the address. Both then approve what they were shown.
@@ -16,8 +18,8 @@ func TestChooseAnAction(t *testing.T) {
 	s := newShop(t)
 	lose := func(user string) (id, page string) {
 		id, scope := s.reserve(user), s.scopeOf(user)
-		s.redis.HSet(t.Context(), scope.ReservationKey(id), "status", "ORDER_CREATED")
-		s.redis.Del(t.Context(), scope.IndexKey("send_pending"), scope.IndexKey("reservation_expiry"))
+		s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(scope, id), "status", "ORDER_CREATED")
+		s.redis.Del(t.Context(), reservation.DefaultKeyspace.Index(scope, "send_pending"), reservation.DefaultKeyspace.Index(scope, "reservation_expiry"))
 		return id, fmt.Sprintf("/tasks/%d", s.ask(scope, "order_created_without_order", "ORDER_CREATED/NONE", id))
 	}
 	id, page := lose("ann")
@@ -36,7 +38,7 @@ func TestChooseAnAction(t *testing.T) {
 	}
 	reads(t, v.page(page+"?action=release"), "Release 1 unit")
 	status, body := v.submit(page+"?action=release", page, url.Values{"action": {"release"}, "reason": {"never paid"}})
-	if got := s.redis.HGet(t.Context(), s.scopeOf("ann").ReservationKey(id), "status").Val(); status != http.StatusOK || got != "RELEASED" {
+	if got := s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scopeOf("ann"), id), "status").Val(); status != http.StatusOK || got != "RELEASED" {
 		t.Errorf("%d, and it is %s\n%s", status, got, body)
 	}
 

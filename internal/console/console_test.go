@@ -193,7 +193,7 @@ func (s *shop) reserveFor(user string, ttl time.Duration) string {
 func (s *shop) orphan() (id string, task int64) {
 	s.t.Helper()
 	id = s.reserve("orphan-user")
-	if err := s.redis.Del(s.t.Context(), s.scopeOf("orphan-user").ReservationKey(id)).Err(); err != nil {
+	if err := s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scopeOf("orphan-user"), id)).Err(); err != nil {
 		s.t.Fatal(err)
 	}
 	s.daemon.Once(s.t.Context())

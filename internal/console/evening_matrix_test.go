@@ -78,7 +78,7 @@ func (e *evening) play(withTask func(path string)) {
 	e.startConsumer(nil) // only now, because the story dates those orders itself
 	e.at(11*time.Minute, func() {
 		p := e.purchase(4)
-		e.redis.Del(ctx, p.Scope.ReservationKey(p.Reserve(e.t, e.scripts, time.Millisecond)))
+		e.redis.Del(ctx, reservation.DefaultKeyspace.Reservation(p.Scope, p.Reserve(e.t, e.scripts, time.Millisecond)))
 		e.work(e.t)
 	})
 	task := e.taskPage("orphan_member")
@@ -208,7 +208,7 @@ func (e *evening) order(purchases []saletest.Purchase, after, within, wait time.
 
 		// Without its number in Redis, each order would be a repair in the timeline.
 		reservedAt := times[i].Add(-wait + time.Duration(i%17)*10*time.Millisecond)
-		e.redis.HSet(e.t.Context(), p.Scope.ReservationKey(p.ID), "reserved_at_ms", reservedAt.UnixMilli(), "order_id", "o-"+p.ID)
+		e.redis.HSet(e.t.Context(), reservation.DefaultKeyspace.Reservation(p.Scope, p.ID), "reserved_at_ms", reservedAt.UnixMilli(), "order_id", "o-"+p.ID)
 	}
 	guardClaims := e.unguardClaims()
 	defer guardClaims()
@@ -227,7 +227,7 @@ func (e *evening) loseMessages(after time.Duration, n int) {
 	e.at(after, func() {
 		stacktest.Eventually(e.t, func() error {
 			e.work(e.t)
-			if unsent := e.redis.ZCard(e.t.Context(), e.scope(3).IndexKey(reservation.SendPending)).Val(); unsent > 0 {
+			if unsent := e.redis.ZCard(e.t.Context(), reservation.DefaultKeyspace.Index(e.scope(3), reservation.SendPending)).Val(); unsent > 0 {
 				return fmt.Errorf("%d messages are unsent", unsent)
 			}
 			return nil

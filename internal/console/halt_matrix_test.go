@@ -56,9 +56,9 @@ func (c *campaign) surviveHalt() {
 
 func (c *campaign) backdateSends(age time.Duration) {
 	for i := range silentBuyers {
-		for _, id := range c.redis.ZRange(c.t.Context(), c.scope(i).IndexKey(reservation.ReservationExpiry), 0, -1).Val() {
+		for _, id := range c.redis.ZRange(c.t.Context(), reservation.DefaultKeyspace.Index(c.scope(i), reservation.ReservationExpiry), 0, -1).Val() {
 			for _, field := range []string{"last_sent_at_ms", "updated_at_ms"} {
-				c.redis.HIncrBy(c.t.Context(), c.scope(i).ReservationKey(id), field, -age.Milliseconds())
+				c.redis.HIncrBy(c.t.Context(), reservation.DefaultKeyspace.Reservation(c.scope(i), id), field, -age.Milliseconds())
 			}
 		}
 	}

@@ -60,14 +60,14 @@ func TestTheOverviewDoesNotReadEndedSalesAgain(t *testing.T) {
 	v.page("/") // the second reading shows that they stand still
 
 	commands.Store(0)
-	s.redis.HSet(t.Context(), s.spec.Scopes()[0].MetaKey(), "state", string(lua.StatePaused))
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(s.spec.Scopes()[0]), "state", string(lua.StatePaused))
 	reads(t, v.page("/"), "1 sale cannot sell.", "ended 1000")
 	if n := commands.Load(); n >= ended {
 		t.Errorf("%d commands for %d ended scopes", n, ended)
 	}
 
 	last := reservation.Scope{ActivityID: past, SKUID: "s2000", Version: 1}
-	s.redis.Del(t.Context(), last.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(last))
 	if _, err := s.db.Exec(t.Context(), `UPDATE seckill.scope SET ends_at = now() + interval '30 minutes' WHERE sku_id = $1`, last.SKUID); err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ func TestBrokenSaleIsRecountedAndResumed(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	broken := s.sell(reservation.Scope{ActivityID: s.spec.ActivityID, SKUID: "z"}, 7, 200, 2).Scopes()
-	s.redis.HIncrBy(t.Context(), broken[1].StockKey(), "available", 3)
+	s.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(broken[1]), "available", 3)
 	s.daemon.Once(t.Context())
 	v := s.browser(changeToken)
 	reads(t, v.page("/"), "Overview 1 sale cannot sell.", "/ z · v7 cannot sell", "/ sku · v7 selling")
@@ -127,8 +127,8 @@ func TestChartsShowWhatTheDaemonSampled(t *testing.T) {
 	v := s.browser(readToken)
 	reads(t, v.page("/"), "Sold per minute 0 in total")
 	id, scope := s.reserveFor("u1", time.Hour), s.scopeOf("u1")
-	s.redis.ZAdd(t.Context(), scope.IndexKey(reservation.ReservationExpiry), redis.Z{Score: float64(time.Now().Add(-190 * time.Minute).UnixMilli()), Member: id})
-	s.redis.HSet(t.Context(), scope.StockKey(), "available", 90, "reserved", 10, "returned_total", 4)
+	s.redis.ZAdd(t.Context(), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), redis.Z{Score: float64(time.Now().Add(-190 * time.Minute).UnixMilli()), Member: id})
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(scope), "available", 90, "reserved", 10, "returned_total", 4)
 	s.exec(`UPDATE seckill.scope SET starts_at = now() - interval '1 day'`)
 	reads(t, v.page("/"), "Sold per minute 13 in total") // before the first sample
 	if _, err := s.daemon.Monitor.Samples(t.Context()); err != nil {
@@ -137,9 +137,9 @@ func TestChartsShowWhatTheDaemonSampled(t *testing.T) {
 	reads(t, v.page("/"), "Sold per minute 13", "Undecided 1", "Longest wait 3 h")
 	reads(t, v.page(s.versionPath()), "Available 190", "Returned 4")
 	s.exec(`UPDATE seckill.version_sample SET at = at - interval '10 minutes'; UPDATE seckill.sample_round SET at = at - interval '10 minutes'`)
-	s.redis.ZRem(t.Context(), scope.IndexKey(reservation.ReservationExpiry), id)
+	s.redis.ZRem(t.Context(), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), id)
 	reads(t, v.page("/"), "Sold per minute 14 in total", "Undecided 0") // a stale number must not be shown as current
-	s.redis.HSet(t.Context(), scope.StockKey(), "available", 91, "reserved", 9)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(scope), "available", 91, "reserved", 9)
 	s.exec(`UPDATE seckill.version_sample SET at = at - interval '9 hours'; UPDATE seckill.sample_round SET at = at - interval '9 hours'`)
 	for _, page := range []string{"/", s.versionPath()} { // last night's rush
 		reads(t, v.page(page), "Period with sales", "Sold per minute 13 in total", "Undecided 0 now")
@@ -154,7 +154,7 @@ func TestUnitsLeftAfterTheEndLeadToTheExtension(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	ended := s.sellToo("ended")[0]
-	s.redis.HSet(t.Context(), ended.StockKey(), "available", 17, "reserved", 33, "released_total", 17)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(ended), "available", 17, "reserved", 33, "released_total", 17)
 	s.program(changeToken).answers(versionPath(ended)+"/reschedule", fields{"ends": "now", "reason": "over"}, http.StatusOK)
 	v := s.browser(changeToken)
 	page := v.page("/")

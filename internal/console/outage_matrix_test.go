@@ -93,12 +93,12 @@ func (c *campaign) purchase(prefix string, buyers int, age time.Duration) {
 	for i := range buyers {
 		user := fmt.Sprint(prefix, "-", i)
 		id := saletest.NewPurchase(c.scope(i), user, "q-"+user).Reserve(c.t, scripts, time.Hour)
-		c.redis.HIncrBy(c.t.Context(), c.scope(i).ReservationKey(id), "reserved_at_ms", -age.Milliseconds())
+		c.redis.HIncrBy(c.t.Context(), reservation.DefaultKeyspace.Reservation(c.scope(i), id), "reserved_at_ms", -age.Milliseconds())
 	}
 	stacktest.Eventually(c.t, func() error {
 		_, err := c.daemon.Step(c.t.Context(), daemon.JobScanner)
 		for i := range buyers {
-			if c.redis.Exists(c.t.Context(), c.scope(i).IndexKey(reservation.SendPending)).Val() > 0 {
+			if c.redis.Exists(c.t.Context(), reservation.DefaultKeyspace.Index(c.scope(i), reservation.SendPending)).Val() > 0 {
 				return errors.Join(errors.New("a message is unsent"), err)
 			}
 		}

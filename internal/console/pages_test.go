@@ -193,12 +193,12 @@ func TestUnreadIsNotZero(t *testing.T) {
 	v.header.Set("Accept-Language", "en")
 	for i, want := range [][]string{{"unreadable: 1/2", "≥ 100 ≥ 0"}, {"unreadable: 2/2", "– – –"}} {
 		scope := s.spec.Scopes()[i]
-		for _, key := range []string{scope.StockKey(), scope.IndexKey(reservation.ReservationExpiry)} {
+		for _, key := range []string{reservation.DefaultKeyspace.Stock(scope), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry)} {
 			if err := s.redis.Del(t.Context(), key).Err(); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := s.redis.Set(t.Context(), scope.IndexKey(reservation.ReservationExpiry), "no index", time.Hour).Err(); err != nil {
+		if err := s.redis.Set(t.Context(), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), "no index", time.Hour).Err(); err != nil {
 			t.Fatal(err)
 		}
 		reads(t, v.page("/"), want...)
@@ -303,7 +303,7 @@ func TestApproveOneReservation(t *testing.T) {
 	if status != http.StatusOK || !strings.Contains(body, texts.Outcome("applied").EN) || !strings.Contains(body, "The task stays open") {
 		t.Errorf("approved: %d\n%s", status, body)
 	}
-	if got := s.redis.HGet(t.Context(), s.scopeOf("stuck-user").ReservationKey(id), "status").Val(); got != "RELEASED" {
+	if got := s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scopeOf("stuck-user"), id), "status").Val(); got != "RELEASED" {
 		t.Errorf("it is %s", got)
 	}
 }
@@ -340,7 +340,7 @@ func TestApproveOnlyWhatWasShown(t *testing.T) {
 			user = fmt.Sprint(name, i)
 		}
 		id := s.reserve(user)
-		if err := s.redis.Del(t.Context(), scope.ReservationKey(id)).Err(); err != nil {
+		if err := s.redis.Del(t.Context(), reservation.DefaultKeyspace.Reservation(scope, id)).Err(); err != nil {
 			t.Fatal(err)
 		}
 		return id
@@ -354,7 +354,7 @@ func TestApproveOnlyWhatWasShown(t *testing.T) {
 	second := lose("second-user")
 	approve := look()
 	third := lose("third-user")
-	index := scope.IndexKey(reservation.ReservationExpiry)
+	index := reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry)
 	if err := s.redis.ZAdd(t.Context(), index, redis.Z{Score: 9e12, Member: first}, redis.Z{Score: 1, Member: third}).Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -368,7 +368,7 @@ func TestApproveOnlyWhatWasShown(t *testing.T) {
 	}
 	approve = look()
 	for _, name := range []reservation.Index{reservation.ReservationExpiry, reservation.SendPending} {
-		if err := s.redis.ZRem(t.Context(), scope.IndexKey(name), third).Err(); err != nil {
+		if err := s.redis.ZRem(t.Context(), reservation.DefaultKeyspace.Index(scope, name), third).Err(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -441,12 +441,12 @@ func (s *shop) changeMixed(v *visitor) {
 	mixed := s.sell(reservation.Scope{ActivityID: s.spec.ActivityID, SKUID: s.spec.SKUID + "-mixed"}, 1, 400, 4).Scopes()
 	page := versionPath(mixed[0])
 	set := func(bucket int, state string) {
-		if err := s.redis.HSet(s.t.Context(), mixed[bucket].MetaKey(), "state", state).Err(); err != nil {
+		if err := s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(mixed[bucket]), "state", state).Err(); err != nil {
 			s.t.Fatal(err)
 		}
 	}
 	set(0, "CLOSED")
-	s.redis.Del(s.t.Context(), mixed[3].MetaKey(), mixed[3].StockKey()) // Redis has lost it
+	s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Meta(mixed[3]), reservation.DefaultKeyspace.Stock(mixed[3])) // Redis has lost it
 	for action, other := range map[string]string{"pause": "PAUSED", "resume": "ACTIVE"} {
 		set(1, "ACTIVE")
 		set(2, "PAUSED")

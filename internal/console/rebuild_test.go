@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // lostShop has lost both buckets of its sale. It returns the path of one of their tasks.
@@ -13,7 +14,7 @@ func lostShop(t *testing.T) (s *shop, task string) {
 	t.Helper()
 	s = newShop(t, func(c *config.Config) { c.Fencer.Settle = time.Millisecond })
 	for _, scope := range s.spec.Scopes() {
-		s.redis.Del(t.Context(), scope.MetaKey(), scope.StockKey())
+		s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(scope), reservation.DefaultKeyspace.Stock(scope))
 		task = fmt.Sprint("/tasks/", s.ask(scope, "config_missing", "redis_lost_it"))
 	}
 	return s, task

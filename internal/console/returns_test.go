@@ -18,7 +18,7 @@ func TestPagesSayWhatResellingWaitsFor(t *testing.T) {
 	s := newShop(t, func(c *config.Config) { c.Returns.Enabled = true })
 	id := s.reserveFor("buyer", time.Hour)
 	s.buy(t, "buyer", id)
-	s.redis.HSet(t.Context(), s.scopeOf("buyer").ReservationKey(id), "status", "ORDER_CREATED", "order_id", "o-"+id)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scopeOf("buyer"), id), "status", "ORDER_CREATED", "order_id", "o-"+id)
 	s.exec(`UPDATE shop.orders SET status = 'CANCELLED'`)
 	s.exec(`UPDATE shop.stock SET sold = 3`)
 	other := s.sell(reservation.Scope{ActivityID: s.spec.ActivityID, SKUID: "88002"}, 7, 10, 1).Scopes()[0]

@@ -45,7 +45,7 @@ func (s *shop) wantScope(sku string, version int64, state lua.State) {
 // hoursLeft is how long gateways go on selling the shop's sale.
 func (s *shop) hoursLeft() int {
 	s.t.Helper()
-	ends, err := s.redis.HGet(s.t.Context(), s.spec.Scopes()[1].MetaKey(), "ends_at_ms").Int64()
+	ends, err := s.redis.HGet(s.t.Context(), reservation.DefaultKeyspace.Meta(s.spec.Scopes()[1]), "ends_at_ms").Int64()
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAResendBeyondTheShopsStockShowsItsShortfall(t *testing.T) {
@@ -17,10 +19,10 @@ func TestAResendBeyondTheShopsStockShowsItsShortfall(t *testing.T) {
 	for i := 0; len(lost) < 3; i++ {
 		if user := fmt.Sprint("buyer", i); s.scopeOf(user) == scope {
 			lost = append(lost, s.reserve(user))
-			s.redis.HSet(t.Context(), scope.ReservationKey(lost[len(lost)-1]), "status", "ORDER_CREATED")
+			s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(scope, lost[len(lost)-1]), "status", "ORDER_CREATED")
 		}
 	}
-	s.redis.Del(t.Context(), scope.IndexKey("send_pending"), scope.IndexKey("reservation_expiry"))
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Index(scope, "send_pending"), reservation.DefaultKeyspace.Index(scope, "reservation_expiry"))
 	page := fmt.Sprintf("/tasks/%d", s.ask(scope, "order_created_without_order", "ORDER_CREATED/NONE", lost...))
 	if _, err := s.db.Exec(t.Context(), `UPDATE shop.stock SET total = 1`); err != nil {
 		t.Fatal(err)

@@ -56,8 +56,8 @@ func TestOrphansAreApprovedBesideTheDaemon(t *testing.T) {
 	}
 	for i, id := range ids {
 		if i%3 == 0 {
-			s.redis.Del(t.Context(), s.scope.ReservationKey(id))
-			s.redis.ZAdd(t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), z(id, 1))
+			s.redis.Del(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id))
+			s.redis.ZAdd(t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), z(id, 1))
 		}
 	}
 	d := s.open()

@@ -23,7 +23,7 @@ func repairingAndReselling(c *config.Config) {
 
 func (s *sale) close() {
 	s.t.Helper()
-	s.redis.HSet(s.t.Context(), s.scope.MetaKey(), "state", reservation.ScopeClosed)
+	s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(s.scope), "state", reservation.ScopeClosed)
 	if err := s.operator().Registry.SetScopeState(s.t.Context(), []reservation.Scope{s.scope}, reservation.ScopeClosed, "ann", "test"); err != nil {
 		s.t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func (s *sale) idleDaemon() *daemon.Daemon {
 
 func TestTheNextPassFindsALostBucketOfAnEndedSale(t *testing.T) {
 	t.Parallel()
-	for name, key := range map[string]func(reservation.Scope) string{"meta": reservation.Scope.MetaKey, "stock": reservation.Scope.StockKey} {
+	for name, key := range map[string]func(reservation.Scope) string{"meta": reservation.DefaultKeyspace.Meta, "stock": reservation.DefaultKeyspace.Stock} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newSale(t, stacktest.Shared(t))
@@ -63,9 +63,9 @@ func TestTheNextPassRepeatsARevertedClose(t *testing.T) {
 	s.ordered()
 	s.close()
 	d := s.idleDaemon()
-	s.redis.HSet(t.Context(), s.scope.MetaKey(), "state", reservation.ScopeActive)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(s.scope), "state", reservation.ScopeActive)
 	s.steps(d, daemon.JobReconcileQuick)
-	if state := s.redis.HGet(t.Context(), s.scope.MetaKey(), "state").Val(); state != reservation.ScopeClosed {
+	if state := s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Meta(s.scope), "state").Val(); state != reservation.ScopeClosed {
 		t.Errorf("the bucket is %s, tasks %v", state, s.tasks())
 	}
 }
@@ -141,7 +141,7 @@ func TestAClosedSaleCostsRedisFewCommands(t *testing.T) {
 	// Buyers keep asking, and their refusals are stored.
 	pipe := s.redis.Pipeline()
 	for i := range 20 * reservation.RequestShards {
-		pipe.HSet(t.Context(), s.scope.RequestShardKey(i%reservation.RequestShards), strconv.Itoa(i), "13||0|ACTIVITY_NOT_ACTIVE|u")
+		pipe.HSet(t.Context(), reservation.DefaultKeyspace.RequestShard(s.scope, i%reservation.RequestShards), strconv.Itoa(i), "13||0|ACTIVITY_NOT_ACTIVE|u")
 	}
 	if _, err := pipe.Exec(t.Context()); err != nil {
 		t.Fatal(err)

@@ -51,7 +51,7 @@ func TestOneApprovalReleasesAllDeclinedBuyersThatWait(t *testing.T) {
 	d := s.open()
 	s.endsAs(d, reservation.StatusReleased, s.expired(reservation.StatusReleasePending)) // uses the budget up
 	declined, lost := s.declines(5), s.lost()
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(lost), "address_id", 1)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, lost), "address_id", 1)
 	s.passesUntil(d, func(daemon.Verdict) error { return s.isHalted() })
 	storm := s.tasksOf(reservation.TaskReleaseStorm)[0]
 	shown := s.proposed(d, storm, 5, 100)

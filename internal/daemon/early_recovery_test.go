@@ -13,7 +13,7 @@ import (
 func (s *sale) enqueued(ago time.Duration) string {
 	s.t.Helper()
 	id, at := s.reserveAnd(time.Hour, s.walking([]reservation.Status{reservation.StatusEnqueued})...), time.Now().Add(-ago).UnixMilli()
-	if err := s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "reserved_at_ms", at, "updated_at_ms", at).Err(); err != nil {
+	if err := s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "reserved_at_ms", at, "updated_at_ms", at).Err(); err != nil {
 		s.t.Fatal(err)
 	}
 	return id

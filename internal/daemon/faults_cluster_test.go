@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // The scope's master is killed while the daemon works on it. Its replica takes over, perhaps without the newest writes.
@@ -45,11 +46,11 @@ func TestSlowMasterOfTheClusterIsKilled(t *testing.T) {
 		return nil
 	})
 	setCluster(t, stack, failsOverSoon)
-	killMaster(t, stack, s.scope.StockKey())
+	killMaster(t, stack, reservation.DefaultKeyspace.Stock(s.scope))
 	s.eventually(patience, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := s.redis.Get(ctx, s.scope.SoldOutKey()).Err(); err != nil && err != redis.Nil { //nolint:errorlint // a reply
+		if err := s.redis.Get(ctx, reservation.DefaultKeyspace.SoldOut(s.scope)).Err(); err != nil && err != redis.Nil { //nolint:errorlint // a reply
 			return fmt.Errorf("the replica has not taken over: %w", err)
 		}
 		return nil

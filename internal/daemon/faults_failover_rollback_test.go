@@ -76,8 +76,8 @@ func (m *market) buy(id string) {
 func (m *market) drop(id string) {
 	m.t.Helper()
 	ctx, past := m.t.Context(), time.Now().Add(-time.Second).UnixMilli()
-	m.redis.HSet(ctx, m.scope.ReservationKey(id), "resend_count", "3", "expires_at_ms", past)
-	m.redis.ZAddXX(ctx, m.scope.IndexKey(reservation.ReservationExpiry), z(id, float64(past)))
+	m.redis.HSet(ctx, reservation.DefaultKeyspace.Reservation(m.scope, id), "resend_count", "3", "expires_at_ms", past)
+	m.redis.ZAddXX(ctx, reservation.DefaultKeyspace.Index(m.scope, reservation.ReservationExpiry), z(id, float64(past)))
 }
 
 func (m *market) dump() *shop.Dump {
@@ -339,11 +339,11 @@ func TestSlowPromotedReplicaLacksTheNewestWrites(t *testing.T) {
 	}
 	m.eventually(patience, m.decided)
 	setCluster(t, stack, failsOverSoon)
-	killMaster(t, stack, m.scope.StockKey())
+	killMaster(t, stack, reservation.DefaultKeyspace.Stock(m.scope))
 	m.eventually(patience, func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		n, err := m.redis.HExists(ctx, m.scope.StockKey(), "initial").Result()
+		n, err := m.redis.HExists(ctx, reservation.DefaultKeyspace.Stock(m.scope), "initial").Result()
 		if err == nil && !n {
 			t.Fatal("the promoted replica never had the scope")
 		}
@@ -367,7 +367,7 @@ func (m *market) cutReplication() {
 	if !ok {
 		m.t.Fatalf("%T is no cluster", m.redis)
 	}
-	master, err := cluster.MasterForKey(ctx, m.scope.StockKey())
+	master, err := cluster.MasterForKey(ctx, reservation.DefaultKeyspace.Stock(m.scope))
 	if err != nil {
 		m.t.Fatal(err)
 	}

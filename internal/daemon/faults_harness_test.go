@@ -233,8 +233,8 @@ func (s *sale) readHashes(ctx context.Context, all map[string]*entry) error {
 	pipe := s.redis.Pipeline()
 	hashes, userKeys := map[string]*redis.SliceCmd{}, map[string]*redis.StringCmd{}
 	for id, e := range all {
-		hashes[id] = pipe.HMGet(ctx, s.scope.ReservationKey(id), "status", "resend_count")
-		userKeys[id] = pipe.Get(ctx, s.scope.UserKey(e.user))
+		hashes[id] = pipe.HMGet(ctx, reservation.DefaultKeyspace.Reservation(s.scope, id), "status", "resend_count")
+		userKeys[id] = pipe.Get(ctx, reservation.DefaultKeyspace.User(s.scope, e.user))
 	}
 	if _, err := pipe.Exec(ctx); err != nil && !errors.Is(err, redis.Nil) {
 		return fmt.Errorf("census: read the reservations: %w", err)
@@ -308,7 +308,7 @@ const units = 1000
 func (s *sale) settled() error {
 	// The indexes come first, because tests poll this and the census is costly.
 	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-		if n, err := s.redis.ZCard(s.t.Context(), s.scope.IndexKey(index)).Result(); err != nil || n != 0 {
+		if n, err := s.redis.ZCard(s.t.Context(), reservation.DefaultKeyspace.Index(s.scope, index)).Result(); err != nil || n != 0 {
 			return errors.Join(err, fmt.Errorf("L1: %d members are left in %s", n, index))
 		}
 	}

@@ -117,7 +117,7 @@ func TestLostMessageIsResentAndConsumed(t *testing.T) {
 	}
 	kept, dropped := s.expired("ENQUEUED"), s.expired("ENQUEUED")
 	for _, id := range []string{kept, dropped} {
-		s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "mq_position", position, "send_count", "1")
+		s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "mq_position", position, "send_count", "1")
 	}
 	d := s.open()
 	lost := 0 // in one pass or in two

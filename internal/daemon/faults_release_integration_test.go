@@ -67,7 +67,7 @@ func TestWrongTopicIsStoppedByMaxRelease(t *testing.T) {
 	})
 	ids := s.sendAll(sold)
 	for _, id := range ids { // their positions would give the mistake away at once
-		s.redis.HDel(t.Context(), s.scope.ReservationKey(id), "mq_position")
+		s.redis.HDel(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "mq_position")
 	}
 	right := s.config.RocketMQ.Topic
 	s.config.RocketMQ.Topic, _ = stacktest.Topic(t, s.stack, 1)

@@ -118,7 +118,7 @@ func (s *sale) sendAll(n int) []string {
 	}
 	s.passesUntil(s.sender(), func(daemon.Verdict) error { return s.is(reservation.StatusEnqueued, ids...) })
 	for _, id := range ids { // the sender may have deferred some of them for an hour
-		s.redis.ZAddXX(s.t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), z(id, 1))
+		s.redis.ZAddXX(s.t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), z(id, 1))
 	}
 	return ids
 }

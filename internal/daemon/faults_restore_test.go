@@ -142,8 +142,8 @@ func loseNewestCommits(t *testing.T, stack *devstack.Stack, h history) {
 	unknown.Version++
 	running := s.serve()
 	s.eventually(patience, func() error { return s.is(reservation.StatusReleased, kept...) })
-	s.redis.HSet(t.Context(), unknown.MetaKey(), "state", "ACTIVE")
-	s.redis.Set(t.Context(), reservation.CurrentVersionKey(unknown.ActivityID), unknown.Version, 0)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(unknown), "state", "ACTIVE")
+	s.redis.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(unknown.ActivityID), unknown.Version, 0)
 	// The saved state locks the daemon out. After the restore, the test can then prepare its data before
 	// the daemon connects.
 	const login = `test_seckill_daemon`
@@ -204,7 +204,7 @@ func loseNewestCommits(t *testing.T, stack *devstack.Stack, h history) {
 	s.exec(`UPDATE shop.stock AS s SET sold = (SELECT count(*) FROM shop.orders AS o WHERE o.activity_id = s.activity_id)`)
 	s.foundAfterTheLoss(loser, ordered)
 
-	s.redis.Del(t.Context(), unknown.MetaKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(unknown))
 	s.eventually(patience, func() error { return s.is(reservation.StatusReleased, late...) })
 	if tasks := s.tasks(); tasks["postgres_changed"] != 0 {
 		t.Errorf("tasks %v: the halt is over", tasks)

@@ -119,7 +119,7 @@ func TestSlowOneOfTwoBrokersGoneForGood(t *testing.T) {
 			case !strings.HasPrefix(s.hash(id)["mq_position"], gone.Name()+","):
 				onKept = append(onKept, id)
 			case len(atLimit) <= len(belowLimit):
-				s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "resend_count", "3")
+				s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "resend_count", "3")
 				atLimit = append(atLimit, id)
 			default:
 				belowLimit = append(belowLimit, id)

@@ -29,13 +29,13 @@ var everyKind = []stuck{
 	{"reserved, never sent", "ORDER_CREATED", nil, nil},
 	{"send unknown, never sent", "ORDER_CREATED", nil, []reservation.Status{"SEND_UNKNOWN"}},
 	{"reserved, index lost", "ORDER_CREATED", func(s *sale, id string) {
-		s.redis.ZRem(s.t.Context(), s.scope.IndexKey(reservation.SendPending), id)
+		s.redis.ZRem(s.t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.SendPending), id)
 	}, nil},
 	{"reserved, has an order", "ORDER_CREATED", (*sale).mustOrder, nil},
 	{"send unknown, has an order", "ORDER_CREATED", (*sale).mustOrder, []reservation.Status{"SEND_UNKNOWN"}},
 	{"enqueued, message lost", "ORDER_CREATED", nil, []reservation.Status{"ENQUEUED"}},
 	{"enqueued, message lost, resent to the limit", "RELEASED", func(s *sale, id string) {
-		s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "resend_count", "3")
+		s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "resend_count", "3")
 	}, []reservation.Status{"ENQUEUED"}},
 	{"enqueued, has an order", "ORDER_CREATED", (*sale).mustOrder, []reservation.Status{"ENQUEUED"}},
 	{"enqueued, fenced", "RELEASED", func(s *sale, id string) { s.claimed(id, "FENCED") }, []reservation.Status{"ENQUEUED"}},
@@ -84,9 +84,9 @@ func (s *sale) date(id string, reserved, expires time.Time) {
 	s.t.Helper()
 	ctx := s.t.Context()
 	pipe := s.redis.TxPipeline()
-	pipe.HSet(ctx, s.scope.ReservationKey(id), "reserved_at_ms", reserved.UnixMilli(), "expires_at_ms", expires.UnixMilli())
-	pipe.ZAddXX(ctx, s.scope.IndexKey(reservation.SendPending), z(id, float64(reserved.UnixMilli())))
-	pipe.ZAddXX(ctx, s.scope.IndexKey(reservation.ReservationExpiry), z(id, float64(expires.UnixMilli())))
+	pipe.HSet(ctx, reservation.DefaultKeyspace.Reservation(s.scope, id), "reserved_at_ms", reserved.UnixMilli(), "expires_at_ms", expires.UnixMilli())
+	pipe.ZAddXX(ctx, reservation.DefaultKeyspace.Index(s.scope, reservation.SendPending), z(id, float64(reserved.UnixMilli())))
+	pipe.ZAddXX(ctx, reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), z(id, float64(expires.UnixMilli())))
 	if _, err := pipe.Exec(ctx); err != nil {
 		s.t.Fatal(err)
 	}

@@ -80,7 +80,7 @@ func (s *sale) loseTheReplyOfARelease(wire *faultproxy.Proxy) {
 	}
 	id := s.expired("ENQUEUED", "REJECTED")
 	// Of the compensator's scripts, only the release names the user key.
-	if err := d.Intercept(stacktest.AroundPipelines(replyCutter{wire, s.scope.UserKey(s.hash(id)["user_id"])}.around), struct{ daemon.Broker }{}); err != nil {
+	if err := d.Intercept(stacktest.AroundPipelines(replyCutter{wire, reservation.DefaultKeyspace.User(s.scope, s.hash(id)["user_id"])}.around), struct{ daemon.Broker }{}); err != nil {
 		s.t.Fatal(err)
 	}
 	if err := release(id); !strings.Contains(fmt.Sprint(err), "outcome unknown") {

@@ -24,6 +24,7 @@ import (
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // gatewayPhase is an event, the time that then passes, and what an operator is told by its end.
@@ -370,9 +371,9 @@ func sellingOut(f *gatewayFleet) { f.moveStock("available", "reserved") }
 func restocking(f *gatewayFleet) { f.moveStock("reserved", "available") }
 
 func (f *gatewayFleet) moveStock(from, to string) {
-	units, err := f.redis.HGet(f.t.Context(), f.scope.StockKey(), from).Result()
+	units, err := f.redis.HGet(f.t.Context(), reservation.DefaultKeyspace.Stock(f.scope), from).Result()
 	f.check(err)
-	f.check(f.redis.HSet(f.t.Context(), f.scope.StockKey(), from, 0, to, units).Err())
+	f.check(f.redis.HSet(f.t.Context(), reservation.DefaultKeyspace.Stock(f.scope), from, 0, to, units).Err())
 }
 
 func dismissing(f *gatewayFleet) {

@@ -29,7 +29,7 @@ func TestOneCorruptStockHoldsUpNoOtherScope(t *testing.T) {
 	good := s.expired("RELEASE_PENDING")
 	bad := s.beside(1000)
 	stuck := bad.expired("RELEASE_PENDING")
-	s.redis.HSet(t.Context(), bad.scope.StockKey(), "available", "many")
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(bad.scope), "available", "many")
 	s.passes(s.open(), 2)
 	if got := s.status(good); got != reservation.StatusReleased {
 		t.Errorf("the good scope's reservation is %s, want RELEASED", got)
@@ -151,8 +151,8 @@ func TestChangedPostgresHaltsUntilEverythingIsFencedAgain(t *testing.T) {
 	}
 	unknown := s.scope // a version on sale that the restore has removed from the registry
 	unknown.Version++
-	s.redis.HSet(t.Context(), unknown.MetaKey(), "state", "ACTIVE")
-	s.redis.Set(t.Context(), reservation.CurrentVersionKey(unknown.ActivityID), unknown.Version, time.Hour)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(unknown), "state", "ACTIVE")
+	s.redis.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(unknown.ActivityID), unknown.Version, time.Hour)
 	s.passes(d, 2)
 	if got := s.status(late); got != reservation.StatusReleasePending || s.claim(late) != "" {
 		t.Errorf("while halted: status %s, claim %q; want nothing released", got, s.claim(late))
@@ -171,7 +171,7 @@ func TestChangedPostgresHaltsUntilEverythingIsFencedAgain(t *testing.T) {
 	if tasks, err := d.Postgres.Tasks.List(t.Context(), pgstore.TaskFilter{Kinds: []string{"unregistered_scope"}}); err != nil || len(tasks) != 1 || tasks[0].Scope != unknown.Tag() {
 		t.Errorf("tasks %+v, %v; want one for %s", tasks, err, unknown)
 	}
-	s.redis.Del(t.Context(), unknown.MetaKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(unknown))
 	s.passesUntil(d, func(daemon.Verdict) error { return s.is(reservation.StatusReleased, late) })
 	for _, id := range ids[1:] {
 		if got := s.claim(id); got != reservation.OutcomeFenced {
@@ -195,7 +195,7 @@ func TestChangedPostgresHaltsEveryLostScope(t *testing.T) {
 	held, closed, late := s.beside(1000).scope, s.beside(1000).scope, s.expired("RELEASE_PENDING")
 	s.passes(s.open(), 1)
 	for _, scope := range []reservation.Scope{held, closed} {
-		if err := s.redis.Del(t.Context(), scope.MetaKey(), scope.StockKey()).Err(); err != nil {
+		if err := s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(scope), reservation.DefaultKeyspace.Stock(scope)).Err(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -253,7 +253,7 @@ func TestTheHaltOutlastsEveryVersionThatTheRegistryLacks(t *testing.T) {
 	s.run(b)
 	older, first := s.lacking(s.scope.Version + 1)
 	newer, second := s.lacking(s.scope.Version + 2)
-	current := reservation.CurrentVersionKey(s.scope.ActivityID)
+	current := reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID)
 	s.redis.Set(t.Context(), current, "no number", time.Hour)
 	d := s.open()
 	s.passes(d, 2)
@@ -333,10 +333,10 @@ func TestAnIDOfOtherCharactersHidesNobody(t *testing.T) {
 	ordered := s.expired("ENQUEUED")
 	s.mustOrder(ordered)
 	const bad = "bad\xffid"
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(bad),
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, bad),
 		"reservation_id", bad, "user_id", "u", "request_id", "q", "message_id", reservation.MessageID(bad),
 		"status", "ENQUEUED", "reserved_at_ms", 1, "expires_at_ms", 2)
-	s.redis.ZAdd(t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), z(bad, 1))
+	s.redis.ZAdd(t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), z(bad, 1))
 	v := s.passes(s.open(), 1)
 	if v.Incomplete {
 		t.Errorf("verdict: %v", v.Err())
@@ -354,7 +354,7 @@ func TestAReasonOfOtherCharactersIsFenced(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	odd, plain := s.expired("RELEASE_PENDING"), s.expired("RELEASE_PENDING")
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(odd), "release_reason", "no\xff \x00stock")
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, odd), "release_reason", "no\xff \x00stock")
 	if v := s.passes(s.open(), 2); v.Incomplete {
 		t.Errorf("verdict: %v", v.Err())
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // make soak sets both flags. The order consumer has to keep up with the rate, or the backlog
@@ -48,7 +49,7 @@ func newHot(t *testing.T) *hot {
 		c.Fencer.MaxRelease.Min = hotUnits
 	})}
 	h.units = hotUnits
-	h.redis.HSet(t.Context(), h.scope.StockKey(), "initial", hotUnits, "available", hotUnits)
+	h.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(h.scope), "initial", hotUnits, "available", hotUnits)
 	h.exec(`UPDATE seckill.scope_allocation SET total = $1`, hotUnits)
 	h.exec(`UPDATE seckill.scope SET initial = $1`, hotUnits)
 	h.exec(`UPDATE shop.stock SET total = $1`, hotUnits)

@@ -56,7 +56,7 @@ func TestIdleScopesAreSkippedButNotForgotten(t *testing.T) {
 	releases(s.beside(10)) // registered just now
 
 	idle.Bucket = 149
-	s.redis.Del(t.Context(), idle.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(idle))
 	step(daemon.JobRefence, daemon.JobRefence) // a hundred scopes each
 	if _, err := d.Step(t.Context(), daemon.JobFencer); err == nil || len(s.tasksOf(reservation.TaskConfigMissing)) != 1 {
 		t.Errorf("an idle scope was lost: the pass says %v, tasks %v", err, s.tasks())
@@ -100,7 +100,7 @@ func TestIdleScopesAreCheckedOnceForAllWorkersAndChanges(t *testing.T) {
 	}
 
 	// A scope whose row has changed is checked, although nothing is due in it.
-	s.redis.Del(t.Context(), added.scope.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(added.scope))
 	s.exec(`UPDATE seckill.scope SET state = 'PAUSED' WHERE activity_id = $1`, added.scope.ActivityID)
 	if _, err := d.Step(t.Context(), daemon.JobFencer); err == nil || len(s.tasksOf(reservation.TaskConfigMissing)) != 1 {
 		t.Errorf("a changed scope was lost: the pass says %v, tasks %v", err, s.tasks())

@@ -71,7 +71,7 @@ func TestInspect(t *testing.T) {
 	s.mustOrder(done)
 	storm := s.expired(enqueued, reservation.StatusReleasePending)
 	orphan := s.expired(enqueued)
-	s.redis.Del(t.Context(), s.scope.ReservationKey(orphan))
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, orphan))
 	time.Sleep(2 * s.config.Fencer.Settle) // a message counts as absent only after Settle
 	i := s.inspector(nil)
 	for _, test := range []struct {
@@ -148,7 +148,7 @@ func TestInspectFindsAnOrderThatCommitsBetweenItsReads(t *testing.T) {
 			ordered = true
 			s.mustOrder(id)
 			s.walk(id, reservation.StatusOrderCreated)
-			s.redis.HDel(t.Context(), s.scope.ReservationKey(id), "message_id")
+			s.redis.HDel(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "message_id")
 		}
 
 		return send()
@@ -179,11 +179,11 @@ func TestInspectWhatOnlyPostgresHas(t *testing.T) {
 	lost, released, unclaimed := ordered(s), ordered(s), s.reserve(time.Hour)
 	s.forget(lost)
 	for _, id := range []string{released, unclaimed} {
-		s.redis.HSet(ctx, s.scope.ReservationKey(id), "status", "RELEASED")
+		s.redis.HSet(ctx, reservation.DefaultKeyspace.Reservation(s.scope, id), "status", "RELEASED")
 	}
 	gone, past := s.beside(10), s.beside(10)
 	ofGone, ofPast := ordered(gone), ordered(past)
-	gone.redis.Del(ctx, gone.scope.StockKey()) // its hash and indexes are still there
+	gone.redis.Del(ctx, reservation.DefaultKeyspace.Stock(gone.scope)) // its hash and indexes are still there
 	past.forget(ofPast)
 	s.exec(`UPDATE seckill.scope SET starts_at = now() - interval '3 days', ends_at = now() - interval '2 days',
 		retention_until = now() - interval '1 day' WHERE activity_id = $1`, past.scope.ActivityID)
@@ -244,12 +244,12 @@ func TestInspectRequestAndUser(t *testing.T) {
 		t.Errorf("u1: %+v, %v", u, err)
 	}
 	// Redis loses u2: PostgreSQL alone knows the order.
-	for _, key := range []string{s.scope.UserKey("u2"), s.scope.ReservationKey(onlyOrder)} {
+	for _, key := range []string{reservation.DefaultKeyspace.User(s.scope, "u2"), reservation.DefaultKeyspace.Reservation(s.scope, onlyOrder)} {
 		s.redis.Del(ctx, key)
 	}
-	s.redis.ZRem(ctx, s.scope.IndexKey(reservation.ReservationExpiry), onlyOrder)
-	s.redis.ZRem(ctx, s.scope.IndexKey(reservation.SendPending), onlyOrder)
-	s.redis.HDel(ctx, s.scope.RequestKey("q2"), "q2")
+	s.redis.ZRem(ctx, reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), onlyOrder)
+	s.redis.ZRem(ctx, reservation.DefaultKeyspace.Index(s.scope, reservation.SendPending), onlyOrder)
+	s.redis.HDel(ctx, reservation.DefaultKeyspace.Request(s.scope, "q2"), "q2")
 	for what, find := range map[string]func() ([]inspect.Explanation, []pgstore.FoundOrder, error){
 		"u2": func() ([]inspect.Explanation, []pgstore.FoundOrder, error) {
 			u, err := i.User(ctx, "u2", inspect.In{})
@@ -327,7 +327,7 @@ func TestStatusSaysWhatItCouldNotSearchAndWhatAwaitsItsFirstFencing(t *testing.T
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	i := s.inspector(nil)
-	s.redis.HSet(t.Context(), s.scope.StockKey(), "released_total", 1) // as in a sale that ran before it was imported
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "released_total", 1) // as in a sale that ran before it was imported
 	status, err := i.Status(t.Context(), 100)
 	if err != nil || len(status.Incomplete) > 0 || !slices.Equal(status.NeverFenced, []reservation.Scope{s.scope}) {
 		t.Errorf("%v, %v; these await their first fencing: %v", err, status.Incomplete, status.NeverFenced)

@@ -59,17 +59,17 @@ func TestLog(t *testing.T) {
 	advanced := reserve(5, reservation.StatusEnqueued)
 	s.mustOrder(advanced)
 	malformed := reserve(6)
-	if err := s.redis.HDel(t.Context(), s.scope.ReservationKey(malformed), "message_id").Err(); err != nil {
+	if err := s.redis.HDel(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, malformed), "message_id").Err(); err != nil {
 		t.Fatal(err)
 	}
 
 	lost := reserve(7, reservation.StatusEnqueued)
 	s.mustOrder(lost)
 	s.forget(lost) // with all else that a failover would lose, so that a quick reconciliation finds it
-	s.redis.Del(t.Context(), s.scope.UserKey("customer-of-the-sale-7"))
-	s.redis.HDel(t.Context(), s.scope.RequestKey("q7"), "q7")
-	s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "available", 1)
-	s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "reserved", -1)
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.User(s.scope, "customer-of-the-sale-7"))
+	s.redis.HDel(t.Context(), reservation.DefaultKeyspace.Request(s.scope, "q7"), "q7")
+	s.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "available", 1)
+	s.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "reserved", -1)
 	moved := s.planned()
 
 	log, err := telemetry.NewLogger(out, "json", slog.LevelDebug)
@@ -153,7 +153,7 @@ func TestSlot(t *testing.T) {
 		}
 		for range 20 {
 			scope := stacktest.Scope(t)
-			want, err := target.Client(t).ClusterKeySlot(t.Context(), scope.MetaKey()).Result()
+			want, err := target.Client(t).ClusterKeySlot(t.Context(), reservation.DefaultKeyspace.Meta(scope)).Result()
 			if got := telemetry.Slot(scope); err != nil || int64(got) != want {
 				t.Fatalf("%s: slot %d, want %d, %v", scope, got, want, err)
 			}

@@ -68,7 +68,7 @@ func TestABuyerWhoseReservationLacksAPropertysFieldKeepsTheUnit(t *testing.T) {
 	gateway.Properties, s.config.RocketMQ.Properties = config.Properties{"tenant": "7"}, config.Properties{"tenant": "${tenant}"}
 	sent, unsent := s.addressed(time.Hour), s.addressed(time.Hour)
 	for _, id := range []string{sent, unsent} {
-		s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "tenant", "7")
+		s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "tenant", "7")
 	}
 	s.gatewaySends(gateway, sent)
 	d := s.open()
@@ -86,7 +86,7 @@ func TestTheResendPreviewNamesAMissingProperty(t *testing.T) {
 	s := newSale(t, stacktest.Shared(t), ownMessage, func(c *config.Config) { c.Fencer.MaxRelease.Min = 1 })
 	s.config.RocketMQ.Properties = config.Properties{"tenant": "7", "traceparent": "00-1"}
 	skipped := s.declines(2)
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(skipped[0]), "tenant", "7")
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, skipped[0]), "tenant", "7")
 	s.passesUntil(s.open(), func(daemon.Verdict) error {
 		s.takeAllMessages()
 		return s.isHalted()

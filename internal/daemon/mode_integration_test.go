@@ -77,17 +77,17 @@ func (s *sale) undone() map[string]func() error {
 		return nil
 	}
 	leftover := s.expired("ENQUEUED", "ORDER_CREATED")
-	s.redis.ZAdd(ctx, s.scope.IndexKey(reservation.ReservationExpiry), z(leftover, 1))
+	s.redis.ZAdd(ctx, reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), z(leftover, 1))
 	s.mustOrder(leftover)
 	done["unindex"] = s.gone(reservation.ReservationExpiry, leftover)
 	unindexed := s.expired()
-	s.redis.ZRem(ctx, s.scope.IndexKey(reservation.SendPending), unindexed)
+	s.redis.ZRem(ctx, reservation.DefaultKeyspace.Index(s.scope, reservation.SendPending), unindexed)
 	done["reindex"] = is(reservation.StatusEnqueued, unindexed)
 	orphan := s.expired()
-	s.redis.Del(ctx, s.scope.ReservationKey(orphan))
-	s.redis.ZAdd(ctx, s.scope.IndexKey(reservation.ReservationExpiry), z(orphan, 1))
+	s.redis.Del(ctx, reservation.DefaultKeyspace.Reservation(s.scope, orphan))
+	s.redis.ZAdd(ctx, reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), z(orphan, 1))
 	done["defer"] = func() error {
-		if at := s.redis.ZScore(ctx, s.scope.IndexKey(reservation.ReservationExpiry), orphan).Val(); at <= 1 {
+		if at := s.redis.ZScore(ctx, reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), orphan).Val(); at <= 1 {
 			return fmt.Errorf("the member without a hash was not deferred: its score is %v", at)
 		}
 		return nil
@@ -95,10 +95,10 @@ func (s *sale) undone() map[string]func() error {
 	vanished := s.expired("ENQUEUED", "ORDER_CREATED")
 	s.mustOrder(vanished)
 	h := s.hash(vanished) // a failover undid the whole reservation, and its order stands
-	s.redis.Del(ctx, s.scope.ReservationKey(vanished), s.scope.UserKey(h["user_id"]))
-	s.redis.HDel(ctx, s.scope.RequestKey(h["request_id"]), h["request_id"])
-	s.redis.HIncrBy(ctx, s.scope.StockKey(), "available", 1)
-	s.redis.HIncrBy(ctx, s.scope.StockKey(), "reserved", -1)
+	s.redis.Del(ctx, reservation.DefaultKeyspace.Reservation(s.scope, vanished), reservation.DefaultKeyspace.User(s.scope, h["user_id"]))
+	s.redis.HDel(ctx, reservation.DefaultKeyspace.Request(s.scope, h["request_id"]), h["request_id"])
+	s.redis.HIncrBy(ctx, reservation.DefaultKeyspace.Stock(s.scope), "available", 1)
+	s.redis.HIncrBy(ctx, reservation.DefaultKeyspace.Stock(s.scope), "reserved", -1)
 	done["restore"] = is(reservation.StatusOrderCreated, vanished)
 	done["transfer"] = s.planned()
 	return done
@@ -106,7 +106,7 @@ func (s *sale) undone() map[string]func() error {
 
 func (s *sale) gone(index reservation.Index, id string) func() error {
 	return func() error {
-		if err := s.redis.ZScore(s.t.Context(), s.scope.IndexKey(index), id).Err(); !errors.Is(err, redis.Nil) {
+		if err := s.redis.ZScore(s.t.Context(), reservation.DefaultKeyspace.Index(s.scope, index), id).Err(); !errors.Is(err, redis.Nil) {
 			return errors.Join(fmt.Errorf("%s is in %s still", id, index), err)
 		}
 		return nil

@@ -23,15 +23,15 @@ func TestAnAuthorityRecordThatExcludesTheServerHaltsUntilItIsDesignated(t *testi
 		"an earlier timeline": func(s *sale, d *daemon.Daemon) {
 			record, _ := d.Redis.Records(s.t.Context(), []reservation.Scope{s.scope})[0].Record()
 			record.Server.Timeline++
-			s.redis.Set(s.t.Context(), s.scope.PostgresKey(), record.Encode(), patience)
+			s.redis.Set(s.t.Context(), reservation.DefaultKeyspace.Postgres(s.scope), record.Encode(), patience)
 		},
 		"a copy from before the designation": func(s *sale, d *daemon.Daemon) {
 			s.designate(d)
 			s.exec(`DELETE FROM seckill.server_designation`)
 		},
 		"a key of another type": func(s *sale, _ *daemon.Daemon) {
-			s.redis.Del(s.t.Context(), s.scope.PostgresKey())
-			s.redis.HSet(s.t.Context(), s.scope.PostgresKey(), "a", "b")
+			s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Postgres(s.scope))
+			s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Postgres(s.scope), "a", "b")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -52,14 +52,14 @@ func TestABucketWithoutAnAuthorityRecordIsFencedAgainIfItHasReleased(t *testing.
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	s.open(func(o *daemon.Options) { o.DryRun = true }).Once(t.Context())
-	if s.redis.Exists(t.Context(), s.scope.PostgresKey()).Val() != 0 {
+	if s.redis.Exists(t.Context(), reservation.DefaultKeyspace.Postgres(s.scope)).Val() != 0 {
 		t.Error("a dry run wrote a note")
 	}
 	released := s.releasedBy(s.open(), 1)[0]
 	if causes := s.changesOfPostgres(); len(causes) != 0 {
 		t.Errorf("a scope that had released nothing was halted: %v", causes)
 	}
-	s.redis.Del(t.Context(), s.scope.PostgresKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Postgres(s.scope))
 	fresh := s.inNewDatabase()
 	fresh.releasedBy(fresh.open(), 1)
 	if err := fresh.order(released); !fencedOff(err) {
@@ -70,7 +70,7 @@ func TestABucketWithoutAnAuthorityRecordIsFencedAgainIfItHasReleased(t *testing.
 	}
 
 	// A repair by hand restores the fences too, without a running daemon.
-	s.redis.Del(t.Context(), s.scope.PostgresKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Postgres(s.scope))
 	byHand := s.inNewDatabase()
 	d := byHand.open()
 	if err := d.Services.Guard.MayMoveStock(t.Context(), []reservation.Scope{s.scope}); err != nil {
@@ -157,7 +157,7 @@ func TestARefusedAuthorityRecordIsAnErrorIfItKeepsReleasesHalted(t *testing.T) {
 	record, _ := d.Redis.Records(t.Context(), scopes)[0].Record()
 	checkWith := func(lastFence string) (pgauthority.IdentityCheck, error) {
 		record.LastFence = lastFence
-		s.redis.Set(t.Context(), s.scope.PostgresKey(), record.Encode(), patience)
+		s.redis.Set(t.Context(), reservation.DefaultKeyspace.Postgres(s.scope), record.Encode(), patience)
 		return (&pgauthority.Guard{Postgres: d.Postgres, Redis: refusingRecords{d.Redis}}).Check(t.Context(), scopes)
 	}
 	if check, err := checkWith(""); err != nil || check.Halted {

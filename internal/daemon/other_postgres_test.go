@@ -111,7 +111,7 @@ func TestAfterAMoveOnlyTheDesignatedPostgresDecides(t *testing.T) {
 		t.Errorf("a repair from a shell with the old URL: %v", err)
 	}
 	old.decidesNothing(oldPod, sold)
-	old.redis.Del(t.Context(), old.scope.PostgresKey()) // not even when Redis forgets
+	old.redis.Del(t.Context(), reservation.DefaultKeyspace.Postgres(old.scope)) // not even when Redis forgets
 	old.decidesNothing(old.open(), sold)
 	moved.passesUntil(newPod, func(v daemon.Verdict) error {
 		return errors.Join(v.Err(), moved.is(reservation.StatusOrderCreated, sold))

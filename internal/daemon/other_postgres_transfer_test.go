@@ -9,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestTheTransferJobNoticesAnotherPostgresByItself(t *testing.T) {
@@ -17,7 +18,7 @@ func TestTheTransferJobNoticesAnotherPostgresByItself(t *testing.T) {
 	d := s.open()
 	done, donor := s.planned(), s.scope
 	donor.Version = 2
-	s.redis.Set(t.Context(), donor.PostgresKey(), "another server", patience)
+	s.redis.Set(t.Context(), reservation.DefaultKeyspace.Postgres(donor), "another server", patience)
 	if _, err := d.Step(t.Context(), daemon.JobTransfer); !errors.Is(err, pgauthority.ErrOtherServer) || done() == nil {
 		t.Errorf("a pass before any other job has opened the task: %v", err)
 	}

@@ -41,7 +41,7 @@ func TestAScopeWithoutAnAnswerFailsThePass(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}), unhurried)
 	d := s.open()
-	s.redis.Del(t.Context(), s.scope.MetaKey(), s.scope.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(s.scope), reservation.DefaultKeyspace.Stock(s.scope))
 	if err := s.redis.Do(t.Context(), "acl", "setuser", "default", "-@scripting").Err(); err != nil {
 		t.Fatal(err)
 	}

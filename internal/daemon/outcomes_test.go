@@ -27,8 +27,8 @@ func TestLostAndDamagedScopesFailNoJob(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), busy)
 	lost, damaged := s.beside(10).scope, s.beside(10).scope
-	s.redis.Del(t.Context(), lost.MetaKey(), lost.StockKey())
-	s.redis.Set(t.Context(), damaged.IndexKey(reservation.SendPending), "no index", 0)
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(lost), reservation.DefaultKeyspace.Stock(lost))
+	s.redis.Set(t.Context(), reservation.DefaultKeyspace.Index(damaged, reservation.SendPending), "no index", 0)
 	ordered := s.expired(reservation.StatusEnqueued)
 	s.mustOrder(ordered)
 	running := s.serve()
@@ -56,7 +56,7 @@ func TestLostAndDamagedScopesFailNoJob(t *testing.T) {
 	}
 	skips(map[string]float64{daemon.JobScanner: 2, daemon.JobFencer: 1, daemon.JobCompensator: 1, daemon.JobBacklog: 1, daemon.JobProbe: 0})
 	running.awaitLog(3, "job skips scopes that need a person")
-	s.redis.Del(t.Context(), damaged.IndexKey(reservation.SendPending))
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Index(damaged, reservation.SendPending))
 	skips(map[string]float64{daemon.JobScanner: 1})
 	running.end()
 

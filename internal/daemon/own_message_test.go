@@ -25,7 +25,7 @@ func ownMessage(c *config.Config) { c.RocketMQ.Key, c.RocketMQ.Body = ownKey, ow
 func (s *sale) addressed(ttl time.Duration) string {
 	s.t.Helper()
 	id := s.reserve(ttl)
-	if err := s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "address_id", 7000+s.users).Err(); err != nil {
+	if err := s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "address_id", 7000+s.users).Err(); err != nil {
 		s.t.Fatal(err)
 	}
 	return id

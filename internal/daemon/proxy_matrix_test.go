@@ -221,7 +221,7 @@ func (s *proxiedSale) awaitGate() bool {
 // orders makes the reservation's order unless it has one. A fence in its way means that the daemon was unfair.
 func (s *proxiedSale) orders(id string) bool {
 	ctx := s.t.Context()
-	h := s.redis.HGetAll(ctx, s.scope.ReservationKey(id)).Val()
+	h := s.redis.HGetAll(ctx, reservation.DefaultKeyspace.Reservation(s.scope, id)).Val()
 	if ctx.Err() != nil || len(h) == 0 {
 		return false
 	}

@@ -21,10 +21,10 @@ func TestPoisonAtTheHeadStarvesNobody(t *testing.T) {
 	pipe := s.redis.Pipeline()
 	for i := range 30 {
 		for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-			pipe.ZAdd(t.Context(), s.scope.IndexKey(index), z(fmt.Sprint("orphan", i), 1), z(fmt.Sprint("bad", i), 1), z(fmt.Sprint("text", i), 1))
+			pipe.ZAdd(t.Context(), reservation.DefaultKeyspace.Index(s.scope, index), z(fmt.Sprint("orphan", i), 1), z(fmt.Sprint("bad", i), 1), z(fmt.Sprint("text", i), 1))
 		}
-		pipe.HSet(t.Context(), s.scope.ReservationKey(fmt.Sprint("bad", i)), "status", "ENQUEUED", "reservation_id", "another")
-		pipe.Set(t.Context(), s.scope.ReservationKey(fmt.Sprint("text", i)), "x", 0)
+		pipe.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, fmt.Sprint("bad", i)), "status", "ENQUEUED", "reservation_id", "another")
+		pipe.Set(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, fmt.Sprint("text", i)), "x", 0)
 	}
 	if _, err := pipe.Exec(t.Context()); err != nil {
 		t.Fatal(err)

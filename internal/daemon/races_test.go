@@ -180,7 +180,7 @@ func TestTwoDaemonsHaveOneEffect(t *testing.T) {
 			ids = append(ids, s.expired("ENQUEUED", "REJECTED"))
 		default:
 			ids = append(ids, s.expired("ENQUEUED"))
-			s.redis.HSet(t.Context(), s.scope.ReservationKey(ids[i]), "resend_count", "3")
+			s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, ids[i]), "resend_count", "3")
 		}
 	}
 	due()

@@ -76,7 +76,7 @@ func TestAnUnreadySaleNotifiesFromHalfAnHourBeforeItsStart(t *testing.T) {
 			for _, task := range tasks {
 				scope, _ := reservation.ParseTag(task.Scope)
 				for _, state := range []string{reservation.ScopePaused, reservation.ScopeActive} {
-					s.redis.HSet(t.Context(), scope.MetaKey(), "state", state)
+					s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(scope), "state", state)
 					if during := troubles(); len(during) != 1 || s.tasks()[task.Kind] != 1 {
 						t.Errorf("%s: troubles %+v, tasks %v", state, during, s.tasks())
 					}

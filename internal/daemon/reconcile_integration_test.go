@@ -59,7 +59,7 @@ func (s *sale) onSale() func() string {
 		s.t.Fatal(err)
 	}
 	return func() string {
-		return s.redis.Get(s.t.Context(), reservation.CurrentVersionKey(s.scope.ActivityID)).Val()
+		return s.redis.Get(s.t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID)).Val()
 	}
 }
 
@@ -153,7 +153,7 @@ func TestDeficitHealsWhenAUnitComesFree(t *testing.T) {
 	lost := s.ordered()
 	s.undo(lost)
 	taker := s.reserve(time.Hour) // the unit is sold again
-	s.redis.HSet(t.Context(), s.scope.StockKey(), "initial", 1, "available", 0, "reserved", 1)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "initial", 1, "available", 0, "reserved", 1)
 	s.exec(`UPDATE seckill.scope_allocation SET total = 1 WHERE activity_id = $1`, s.scope.ActivityID)
 	s.exec(`UPDATE seckill.scope SET initial = 1 WHERE activity_id = $1`, s.scope.ActivityID)
 	s.walk(taker, reservation.StatusEnqueued)
@@ -211,7 +211,7 @@ func TestFindingsAreTasksUntilTheyAreGone(t *testing.T) {
 		s.mustOrder(id)
 	}
 	lacking := s.beside(1000) // a scope that cannot be read: the pass is incomplete
-	s.redis.Del(t.Context(), lacking.scope.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(lacking.scope))
 	s.serve()
 	if j := s.compareDeep(); !strings.Contains(j.LastError, "incomplete") {
 		t.Errorf("the deep pass says %q", j.LastError)
@@ -281,7 +281,7 @@ func TestOnceComparesBothSides(t *testing.T) {
 	if !v.Drift || v.Incomplete || v.Reconciliation.Summary[reconcile.CheckLostReservation] != 1 {
 		t.Errorf("%+v", v)
 	}
-	s.redis.Del(t.Context(), s.scope.MetaKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(s.scope))
 	if v := d.Once(t.Context()); !v.Incomplete || v.Err() == nil {
 		t.Errorf("%+v", v)
 	}

@@ -33,12 +33,12 @@ func (s *sale) undo(id string) {
 	s.t.Helper()
 	h := s.hash(id)
 	pipe := s.redis.TxPipeline()
-	pipe.Del(s.t.Context(), s.scope.ReservationKey(id), s.scope.UserKey(h["user_id"]))
-	pipe.HDel(s.t.Context(), s.scope.RequestShardKey(reservation.RequestShard(h["request_id"])), h["request_id"])
-	pipe.ZRem(s.t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), id)
-	pipe.ZRem(s.t.Context(), s.scope.IndexKey(reservation.SendPending), id)
-	pipe.HIncrBy(s.t.Context(), s.scope.StockKey(), "available", 1)
-	pipe.HIncrBy(s.t.Context(), s.scope.StockKey(), "reserved", -1)
+	pipe.Del(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), reservation.DefaultKeyspace.User(s.scope, h["user_id"]))
+	pipe.HDel(s.t.Context(), reservation.DefaultKeyspace.RequestShard(s.scope, reservation.RequestShard(h["request_id"])), h["request_id"])
+	pipe.ZRem(s.t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), id)
+	pipe.ZRem(s.t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.SendPending), id)
+	pipe.HIncrBy(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "available", 1)
+	pipe.HIncrBy(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "reserved", -1)
 	if _, err := pipe.Exec(s.t.Context()); err != nil {
 		s.t.Fatal(err)
 	}

@@ -14,7 +14,9 @@ import (
 // every release is accounted for.
 func TestRefenceAccountsForEveryRelease(t *testing.T) {
 	t.Parallel()
-	loseShard := func(s *sale, id string) { s.redis.Del(s.t.Context(), s.scope.RequestKey(s.hash(id)["request_id"])) }
+	loseShard := func(s *sale, id string) {
+		s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Request(s.scope, s.hash(id)["request_id"]))
+	}
 	for name, c := range map[string]struct {
 		damage func(s *sale, released string) (unfenced string)
 		claim  reservation.Outcome // of the damaged reservation, at the end
@@ -23,7 +25,7 @@ func TestRefenceAccountsForEveryRelease(t *testing.T) {
 		"hash lost": {claim: reservation.OutcomeFenced, damage: func(s *sale, id string) string {
 			s.forget(id)
 			orphan := s.reserve(patience) // still indexed: it holds its unit, and its order may come
-			s.redis.Del(s.t.Context(), s.scope.ReservationKey(orphan))
+			s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, orphan))
 			return orphan
 		}},
 		"shard lost": {halted: true, damage: func(s *sale, id string) string {

@@ -27,7 +27,7 @@ func TestTheWalkReportsADeletedOrderAndReleasesNothing(t *testing.T) {
 	if tasks := s.tasks(); len(tasks) != 1 || tasks[reservation.CauseOrderMissing] != 1 {
 		t.Errorf("the tasks are %v", tasks)
 	}
-	if status := s.redis.HGet(t.Context(), s.scope.ReservationKey(id), "status").Val(); status != string(reservation.StatusEnqueued) {
+	if status := s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "status").Val(); status != string(reservation.StatusEnqueued) {
 		t.Errorf("the reservation is %s", status)
 	}
 }

@@ -61,7 +61,7 @@ func driveEveryRow(s *sale) {
 	ids["1 leftover member"] = s.expired("ENQUEUED")
 	s.mustOrder(ids["1 leftover member"])
 	s.walk(ids["1 leftover member"], "ORDER_CREATED")
-	s.redis.ZAdd(t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), z(ids["1 leftover member"], 1))
+	s.redis.ZAdd(t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), z(ids["1 leftover member"], 1))
 	ids["2 contradiction"] = s.expired("ENQUEUED")
 	claim(ids["2 contradiction"], "ORDER")
 	ids["3 release pending, order"] = s.expired("RELEASE_PENDING")
@@ -83,14 +83,14 @@ func driveEveryRow(s *sale) {
 	ids["9 reserved"] = s.expired()
 	ids["9 send unknown"] = s.expired("SEND_UNKNOWN")
 	ids["9 lost from send_pending"] = s.expired()
-	s.redis.ZRem(t.Context(), s.scope.IndexKey(reservation.SendPending), ids["9 lost from send_pending"])
+	s.redis.ZRem(t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.SendPending), ids["9 lost from send_pending"])
 	ids["10 not expired"] = s.reserve(time.Hour)
 	s.walk(ids["10 not expired"], "ENQUEUED")
 	ids["12 lost message"] = s.expired("ENQUEUED")
 	ids["0 malformed"] = s.expired("ENQUEUED")
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(ids["0 malformed"]), "expires_at_ms", "soon")
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, ids["0 malformed"]), "expires_at_ms", "soon")
 	ids["orphan"] = s.expired("ENQUEUED")
-	s.redis.Del(t.Context(), s.scope.ReservationKey(ids["orphan"]))
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, ids["orphan"]))
 
 	s.passes(d, 14)
 
@@ -130,7 +130,7 @@ func driveEveryRow(s *sale) {
 	if n := s.hash(ids["12 lost message"])["resend_count"]; n != "1" {
 		t.Errorf("a lost message was resent %s times, want 1: then it waits for its consumer", n)
 	}
-	if members, _ := s.redis.ZRange(t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), 0, -1).Result(); slices.Contains(members, ids["1 leftover member"]) {
+	if members, _ := s.redis.ZRange(t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), 0, -1).Result(); slices.Contains(members, ids["1 leftover member"]) {
 		t.Error("the leftover member of a decided reservation is still indexed")
 	}
 	for _, name := range []string{"9 reserved", "9 send unknown", "12 lost message"} {
@@ -147,7 +147,7 @@ func TestLostMessageIsReleasedAfterItsResends(t *testing.T) {
 	s := newSale(t, stacktest.Shared(t))
 	d := s.open()
 	id := s.expired("ENQUEUED")
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "resend_count", "3")
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "resend_count", "3")
 	s.passesUntil(d, func(daemon.Verdict) error { return s.is(reservation.StatusReleased, id) })
 	if err := s.order(id); !fencedOff(err) {
 		t.Errorf("an order after the release: %v, want SK001", err)
@@ -187,7 +187,7 @@ func (s *sale) dump(ids []string) map[string]any {
 		all[id] = s.hash(id)
 	}
 	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-		members, err := s.redis.ZRangeWithScores(s.t.Context(), s.scope.IndexKey(index), 0, -1).Result()
+		members, err := s.redis.ZRangeWithScores(s.t.Context(), reservation.DefaultKeyspace.Index(s.scope, index), 0, -1).Result()
 		if err != nil {
 			s.t.Fatal(err)
 		}

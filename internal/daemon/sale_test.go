@@ -189,9 +189,9 @@ func (s *sale) hash(id string) map[string]string {
 func (s *sale) forget(id string) {
 	s.t.Helper()
 	ctx := s.t.Context()
-	s.redis.Del(ctx, s.scope.ReservationKey(id))
+	s.redis.Del(ctx, reservation.DefaultKeyspace.Reservation(s.scope, id))
 	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-		if err := s.redis.ZRem(ctx, s.scope.IndexKey(index), id).Err(); err != nil {
+		if err := s.redis.ZRem(ctx, reservation.DefaultKeyspace.Index(s.scope, index), id).Err(); err != nil {
 			s.t.Fatal(err)
 		}
 	}
@@ -226,7 +226,7 @@ func fencedOff(err error) bool { return saletest.SQLState(err) == "SK001" }
 // stock is initial, available, reserved and released_total.
 func (s *sale) stock() [4]int64 {
 	s.t.Helper()
-	values, err := s.redis.HMGet(s.t.Context(), s.scope.StockKey(), "initial", "available", "reserved", "released_total").Result()
+	values, err := s.redis.HMGet(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "initial", "available", "reserved", "released_total").Result()
 	if err != nil {
 		s.t.Fatal(err)
 	}

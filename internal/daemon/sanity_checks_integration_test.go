@@ -29,7 +29,7 @@ func TestNothingIsReleasedWhereNoOrderOfTheSaleIsSeen(t *testing.T) {
 	d = s.open()
 	lost, rejected := s.lost(), s.expired(reservation.StatusEnqueued, reservation.StatusRejected)
 	unsent, absent, orphan := s.expired(), s.expired(reservation.StatusEnqueued), s.expired(reservation.StatusEnqueued)
-	s.redis.Del(t.Context(), s.scope.ReservationKey(orphan))
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, orphan))
 	neighbour := s.beside(units)
 	s.heldBy(d, reservation.CauseNoOrdersHere, lost, rejected)
 	s.doctorSays("orders-here", doctor.Broken)
@@ -143,7 +143,7 @@ func TestTheTopicCheckDoesNotSweepFromDecidedReservations(t *testing.T) {
 	}
 	neighbour.sells(s.config.RocketMQ, 3)
 	later := time.Now().Add(time.Hour).UnixMilli()
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(s.lost()), "reserved_at_ms", later, "expires_at_ms", later+1)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, s.lost()), "reserved_at_ms", later, "expires_at_ms", later+1)
 	s.config.RocketMQ.MaxSweepMessages = 1
 	s.doctorSays("messages-here", doctor.Broken)
 }

@@ -171,7 +171,7 @@ func TestNoMessageCountsAsAbsentOnATopicThatTheSaleDoesNotUse(t *testing.T) {
 
 	// Later the route loses all messages that a sample could find. It has passed, and a restart does not forget that.
 	for shard := range reservation.RequestShards {
-		s.redis.Del(t.Context(), s.scope.RequestShardKey(shard))
+		s.redis.Del(t.Context(), reservation.DefaultKeyspace.RequestShard(s.scope, shard))
 	}
 	for range 5 {
 		s.mustOrder(s.expired(reservation.StatusEnqueued, reservation.StatusOrderCreated))

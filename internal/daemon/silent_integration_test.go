@@ -122,7 +122,7 @@ func TestTheFenceOfARejectionKeepsTheShopsReason(t *testing.T) {
 	s := newSilentShop(t, 5)
 	ids := s.sentAgo(1, time.Minute)
 	s.walk(ids[0], reservation.StatusRejected)
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(ids[0]), "release_reason", "no_address")
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, ids[0]), "release_reason", "no_address")
 	s.exec(`INSERT INTO seckill.redis_rejection VALUES ('old', now() - interval '2 days'), ('recent', now() - interval '1 hour')`)
 	s.wantAfterPass(0, 1)
 	var reason string

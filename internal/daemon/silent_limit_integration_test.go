@@ -127,7 +127,7 @@ func TestRejectionStormJudgesTheLastDistinctBuyers(t *testing.T) {
 	}
 	retries := s.sentAgo(4, 9*time.Minute)
 	for _, id := range retries {
-		s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "user_id", "bot")
+		s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "user_id", "bot")
 	}
 	reject(retries, 0)
 	s.skus[1].orderAll(s.skus[1].sentAgo(110, 5*time.Minute))

@@ -77,7 +77,7 @@ func TestAQueuedRepeatHidesNoFaultyConsumer(t *testing.T) {
 
 	for _, id := range ids { // the minute passes, and no copy is consumed
 		sentMS := time.Now().Add(-2 * time.Minute).UnixMilli()
-		s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "reserved_at_ms", sentMS, "updated_at_ms", sentMS)
+		s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "reserved_at_ms", sentMS, "updated_at_ms", sentMS)
 	}
 
 	s.messageIs(reservation.MessageDead, ids[2:]...)

@@ -25,7 +25,7 @@ func (s *sale) soldAgo(n int, ago time.Duration) (ids []string) {
 func (s *sale) resell(ids []string) {
 	for _, id := range ids {
 		s.undo(id)
-		s.redis.HIncrBy(s.t.Context(), s.scope.StockKey(), "returned_total", 1)
+		s.redis.HIncrBy(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "returned_total", 1)
 	}
 }
 
@@ -98,7 +98,7 @@ func (s *sale) soldAtOnce(n int, ago time.Duration) {
 		s.users++
 		ids[i] = fmt.Sprint("sold", s.users)
 		record["reservation_id"], record["message_id"], record["user_id"] = ids[i], reservation.MessageID(ids[i]), ids[i]
-		pipe.HSet(s.t.Context(), s.scope.ReservationKey(ids[i]), record)
+		pipe.HSet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, ids[i]), record)
 	}
 	if _, err := pipe.Exec(s.t.Context()); err != nil {
 		s.t.Fatal(err)

@@ -137,8 +137,8 @@ func (s *sale) orderAll(ids []string) {
 
 func (s *sale) expireNow(ids []string) {
 	for _, id := range ids {
-		s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "expires_at_ms", time.Now().UnixMilli()-1000)
-		s.redis.ZAddXX(s.t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), z(id, 1))
+		s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "expires_at_ms", time.Now().UnixMilli()-1000)
+		s.redis.ZAddXX(s.t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), z(id, 1))
 	}
 }
 

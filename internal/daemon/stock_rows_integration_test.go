@@ -11,6 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestASellingSKUWithoutItsStockRowNotifies(t *testing.T) {
@@ -53,7 +54,7 @@ func TestARowThatVanishesAtTheSellOutIsNoTrouble(t *testing.T) {
 		CREATE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, count(*) AS free FROM shop.stock, generate_series(sold + 1, total) GROUP BY 1, 2;
 		GRANT SELECT ON seckill.stock_evidence TO PUBLIC`)
 
-	for s.redis.HGet(t.Context(), s.scope.StockKey(), "available").Val() != "0" {
+	for s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "available").Val() != "0" {
 		s.ordered()
 	}
 
@@ -73,7 +74,7 @@ func TestAStockRowThatIsResetAfterItsSaleCountsAsDeleted(t *testing.T) {
 		"ended": {func(s *sale) { s.exec(ended) }, ""},
 		"closed": {func(s *sale) {
 			s.exec(`UPDATE seckill.scope SET state = 'CLOSED'`)
-			s.redis.HSet(s.t.Context(), s.scope.MetaKey(), "state", "CLOSED")
+			s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(s.scope), "state", "CLOSED")
 		}, ""},
 		"on sale": {func(*sale) {}, reconcile.CheckSoldMismatch},
 		"a buyer still waits": {func(s *sale) {

@@ -25,7 +25,8 @@ func TestSlowALogicalSubscriberDecidesNothing(t *testing.T) {
 	d, waiting := s.open(), s.expired("RELEASE_PENDING")
 	s.decidesNothing(d, waiting)
 	s.doctorFinds(d, "decides", doctor.Broken, "logical replication")
-	if note, halts := s.redis.Get(t.Context(), s.scope.PostgresKey()).Val(), s.changesOfPostgres(); note != "" || len(halts) != 0 {
+	note := s.redis.Get(t.Context(), reservation.DefaultKeyspace.Postgres(s.scope)).Val()
+	if halts := s.changesOfPostgres(); note != "" || len(halts) != 0 {
 		t.Errorf("the subscriber wrote the note %q and the halts %v", note, halts)
 	}
 	if _, err := d.Postgres.UserHashKey(t.Context()); err == nil {

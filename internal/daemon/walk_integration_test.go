@@ -80,7 +80,7 @@ func TestTheWalkMendsWhatNeedsNoFence(t *testing.T) {
 	s.claimed(rejected, "REJECTED")
 	lost, young := s.enqueued(time.Minute), s.enqueued(-time.Hour/2)
 	scores := func() string {
-		index := s.scope.IndexKey(reservation.ReservationExpiry)
+		index := reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry)
 		return fmt.Sprint(s.redis.ZMScore(t.Context(), index, lost, young, declined).Val())
 	}
 	before, d := scores(), s.open()
@@ -213,7 +213,7 @@ func TestTheTaskOfAnOutageEndsWithTheWait(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	id := s.reserve(time.Hour)
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "reserved_at_ms", time.Now().Add(-2*time.Minute).UnixMilli())
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "reserved_at_ms", time.Now().Add(-2*time.Minute).UnixMilli())
 	s.exec(`INSERT INTO seckill.manual_task (kind, cause, count, last_seen_at) VALUES ('send_blocked', 'no_route', 1, now() - interval '1 minute')`)
 	d := s.open()
 	s.checksUntil(d, map[string]int{worker.WaitUnsent: 1})

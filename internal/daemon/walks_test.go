@@ -43,7 +43,7 @@ func TestNoWalkCallsBackUp(t *testing.T) {
 	}
 
 	orphan, stuck := s.expired("ENQUEUED"), s.lost()
-	s.redis.Del(ctx, s.scope.ReservationKey(orphan))
+	s.redis.Del(ctx, reservation.DefaultKeyspace.Reservation(s.scope, orphan))
 	stepUntil(daemon.JobFencer, func() error { return s.is(reservation.StatusReleased, stuck) })
 	stacks.check(t, "daemon fencer compensator stores")
 

@@ -153,14 +153,14 @@ func (b *books) journal(id, state string) {
 func (b *books) units(bucket int64, by int) {
 	b.t.Helper()
 	for _, field := range []string{"initial", "available"} {
-		b.redis("hincrby", b.activity.Scope(bucket).StockKey(), field, by)
+		b.redis("hincrby", reservation.DefaultKeyspace.Stock(b.activity.Scope(bucket)), field, by)
 	}
 }
 
 // transferKey changes how many units a bucket's transfer key says were moved.
 func (b *books) transferKey(bucket int64, to int) {
 	b.t.Helper()
-	b.redis("hset", b.activity.Scope(bucket).TransferKey(moved), "amount", to)
+	b.redis("hset", reservation.DefaultKeyspace.Transfer(b.activity.Scope(bucket), moved), "amount", to)
 }
 
 func (b *books) scope(r reservation.Reservation) reservation.Scope { return b.activity.Scope(r.Bucket) }
@@ -197,8 +197,10 @@ func TestBooksThatAgree(t *testing.T) {
 // TestTampering changes one unit, row or field at a time. The check must name the guarantee that this breaks.
 func TestTampering(t *testing.T) {
 	t.Parallel()
-	hash := func(b *books, r reservation.Reservation) string { return b.scope(r).ReservationKey(r.ID) }
-	stock := func(b *books) string { return b.activity.Scope(0).StockKey() }
+	hash := func(b *books, r reservation.Reservation) string {
+		return reservation.DefaultKeyspace.Reservation(b.scope(r), r.ID)
+	}
+	stock := func(b *books) string { return reservation.DefaultKeyspace.Stock(b.activity.Scope(0)) }
 	for name, test := range map[string]struct {
 		tamper func(b *books)
 		want   []string // one violation begins with each
@@ -229,7 +231,9 @@ func TestTampering(t *testing.T) {
 			[]string{"L2: reserved is -1", "S2: available 18, reserved -1"},
 		},
 		"a release that is not counted": {
-			func(b *books) { b.redis("hincrby", b.scope(b.released).StockKey(), "released_total", -1) },
+			func(b *books) {
+				b.redis("hincrby", reservation.DefaultKeyspace.Stock(b.scope(b.released)), "released_total", -1)
+			},
 			[]string{"S2: released_total is 0, and 1"},
 		},
 		"a release too many counted": {
@@ -275,7 +279,7 @@ func TestTampering(t *testing.T) {
 		},
 		"a decided one is still indexed": {
 			func(b *books) {
-				b.redis("zadd", b.scope(b.orders[0]).IndexKey(reservation.ReservationExpiry), 1, b.orders[0].ID)
+				b.redis("zadd", reservation.DefaultKeyspace.Index(b.scope(b.orders[0]), reservation.ReservationExpiry), 1, b.orders[0].ID)
 			},
 			[]string{"L2: decided, but still in an index"},
 		},
@@ -290,14 +294,14 @@ func TestTampering(t *testing.T) {
 		"the orphan's member is gone too": {
 			func(b *books) {
 				for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-					b.redis("zrem", b.scope(b.orphan).IndexKey(index), b.orphan.ID)
+					b.redis("zrem", reservation.DefaultKeyspace.Index(b.scope(b.orphan), index), b.orphan.ID)
 				}
 			},
 			[]string{"L1: its hash was deleted, but it is not waiting", "L2: reserved is"},
 		},
 		"another orphan": {
 			func(b *books) {
-				b.redis("zadd", b.scope(b.orphan).IndexKey(reservation.SendPending), 1, "another")
+				b.redis("zadd", reservation.DefaultKeyspace.Index(b.scope(b.orphan), reservation.SendPending), 1, "another")
 			},
 			[]string{"L1: its hash is missing: the demo did not delete it", "L2: reserved is"},
 		},
@@ -353,14 +357,16 @@ func TestTampering(t *testing.T) {
 			[]string{"transfer: it is for 2 units, but 3 went out and 3 came in (t-1)"},
 		},
 		"a marker vanishes": {
-			func(b *books) { b.redis("del", b.activity.Scope(0).TransferKey(moved)) },
+			func(b *books) { b.redis("del", reservation.DefaultKeyspace.Transfer(b.activity.Scope(0), moved)) },
 			[]string{
 				"S2: initial is 17: 20 were registered, transfers brought 0 and took 0",
 				"transfer: 3 units came in and 0 went out", "transfer: 40 units in the buckets and -3 in transit do not add up to the 40",
 			},
 		},
 		"a marker is of the wrong leg": {
-			func(b *books) { b.redis("hset", b.activity.Scope(1).TransferKey(moved), "leg", "out") },
+			func(b *books) {
+				b.redis("hset", reservation.DefaultKeyspace.Transfer(b.activity.Scope(1), moved), "leg", "out")
+			},
 			[]string{
 				"S2: initial is 23: 20 were registered, transfers brought 0 and took 0",
 				"transfer: 3 units went out and 0 came in", "transfer: 40 units in the buckets and 3 in transit do not add up to the 40",
@@ -425,8 +431,8 @@ func TestOrderedMembersWithoutHashAreCountedBesideOrphans(t *testing.T) {
 	t.Parallel()
 	b := open(t)
 	ordered := b.orders[0]
-	b.redis("del", b.scope(ordered).ReservationKey(ordered.ID))
-	b.redis("zadd", b.scope(ordered).IndexKey(reservation.ReservationExpiry), 1, ordered.ID)
+	b.redis("del", reservation.DefaultKeyspace.Reservation(b.scope(ordered), ordered.ID))
+	b.redis("zadd", reservation.DefaultKeyspace.Index(b.scope(ordered), reservation.ReservationExpiry), 1, ordered.ID)
 	state, err := demo.Snapshot(t.Context(), b.client, b.db, b.activity)
 	if err != nil {
 		t.Fatal(err)

@@ -170,10 +170,11 @@ func (p *play) readEntries(ctx context.Context, s *State) (entries []entry, turn
 	for _, scope := range s.Scopes {
 		for id, r := range scope.Reservations {
 			place[id] = len(entries)
-			entries, hashes = append(entries, entry{Reservation: r, id: id}), append(hashes, pipe.HGetAll(ctx, scope.Scope.ReservationKey(id)))
+			entries = append(entries, entry{Reservation: r, id: id})
+			hashes = append(hashes, pipe.HGetAll(ctx, reservation.DefaultKeyspace.Reservation(scope.Scope, id)))
 		}
 		for shard := range reservation.RequestShards {
-			shards = append(shards, pipe.HVals(ctx, scope.Scope.RequestShardKey(shard)))
+			shards = append(shards, pipe.HVals(ctx, reservation.DefaultKeyspace.RequestShard(scope.Scope, shard)))
 		}
 	}
 	if _, err := pipe.Exec(ctx); err != nil {

@@ -182,7 +182,7 @@ func (s *ScopeState) readReservations(ctx context.Context, client redis.Universa
 		return err
 	}
 	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
-		members, err := client.ZRange(ctx, s.Scope.IndexKey(index), 0, -1).Result()
+		members, err := client.ZRange(ctx, reservation.DefaultKeyspace.Index(s.Scope, index), 0, -1).Result()
 		if err != nil {
 			return err
 		}
@@ -207,9 +207,9 @@ func (s *ScopeState) readNumbers(ctx context.Context, client redis.UniversalClie
 	var stock *redis.MapStringStringCmd
 	transferKeys := make([]*redis.SliceCmd, len(transfers))
 	_, err := client.TxPipelined(ctx, func(pipe redis.Pipeliner) error {
-		stock = pipe.HGetAll(ctx, s.Scope.StockKey())
+		stock = pipe.HGetAll(ctx, reservation.DefaultKeyspace.Stock(s.Scope))
 		for i, t := range transfers {
-			transferKeys[i] = pipe.HMGet(ctx, s.Scope.TransferKey(t.ID), "leg", "amount")
+			transferKeys[i] = pipe.HMGet(ctx, reservation.DefaultKeyspace.Transfer(s.Scope, t.ID), "leg", "amount")
 		}
 		return nil
 	})
@@ -247,7 +247,7 @@ func (s *ScopeState) readRequests(ctx context.Context, client redis.UniversalCli
 	pipe := client.Pipeline()
 	shards := make([]*redis.StringSliceCmd, reservation.RequestShards)
 	for i := range shards {
-		shards[i] = pipe.HVals(ctx, s.Scope.RequestShardKey(i))
+		shards[i] = pipe.HVals(ctx, reservation.DefaultKeyspace.RequestShard(s.Scope, i))
 	}
 	if _, err := pipe.Exec(ctx); err != nil {
 		return err
@@ -273,7 +273,7 @@ func (s *ScopeState) readHashes(ctx context.Context, client redis.UniversalClien
 		pipe := client.Pipeline()
 		reads := make([]*redis.SliceCmd, len(chunk))
 		for i, id := range chunk {
-			reads[i] = pipe.HMGet(ctx, s.Scope.ReservationKey(id), "status", "user_id")
+			reads[i] = pipe.HMGet(ctx, reservation.DefaultKeyspace.Reservation(s.Scope, id), "status", "user_id")
 		}
 		if _, err := pipe.Exec(ctx); err != nil {
 			return err

@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/demo"
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // trigger collects the progress output, and calls do once when the text appears.
@@ -51,7 +52,7 @@ func TestMatrixDemoFindsATamperedUnit(t *testing.T) {
 		defer func() { _ = client.Close() }()
 		activity := shop.Activity{ActivityID: "demo", SKUID: "88001", Version: 1}
 		for field, by := range map[string]int64{"available": 1, "reserved": -1} {
-			if err := client.HIncrBy(t.Context(), activity.Scope(2).StockKey(), field, by).Err(); err != nil {
+			if err := client.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(activity.Scope(2)), field, by).Err(); err != nil {
 				t.Error(err)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAPageNeedsOnlyTheGatewaysRedisUser(t *testing.T) {
@@ -26,7 +27,7 @@ func TestAPageNeedsOnlyTheGatewaysRedisUser(t *testing.T) {
 			return page.Get("skus.0.state").Str == "SELLING"
 		})
 
-		meta, err := sale.rdb.HGetAll(t.Context(), sale.scope.MetaKey()).Result()
+		meta, err := sale.rdb.HGetAll(t.Context(), reservation.DefaultKeyspace.Meta(sale.scope)).Result()
 		must(t, err)
 
 		want := fmt.Sprintf(`[{"sku_id":%q,"state":"SELLING","starts_at_ms":%s,"ends_at_ms":%s,"available":3},{"sku_id":"made-up","state":"UNKNOWN"}]`,

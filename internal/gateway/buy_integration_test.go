@@ -67,7 +67,7 @@ func TestASecondClickHearsWhatBecameOfTheFirst(t *testing.T) {
 	secondClickHears("PAID", buyOrdered)
 	secondClickHears("CANCELLED", buyCancelled)
 
-	must(t, sale.rdb.HSet(t.Context(), sale.scope.ReservationKey(purchase.ID), "status", "ORDER_CREATED", "order_id", order).Err())
+	must(t, sale.rdb.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(sale.scope, purchase.ID), "status", "ORDER_CREATED", "order_id", order).Err())
 	secondClickHears("PAID", buyOrdered)
 	secondClickHears("CANCELLED", buyCancelled)
 	s.want(pathLookup, sale.click(1), buyOrdered)
@@ -115,7 +115,7 @@ func TestAQueuedClickWhoseReservationIsLostSeeksItsOrder(t *testing.T) {
 	// A failover loses both reservations, and the crowd takes their units.
 	for n, h := range []heard{first, second} {
 		user := fmt.Sprint("buyer-", n+1)
-		keys := []string{sale.scope.ReservationKey(h.ReservationID), sale.scope.UserKey(user), sale.scope.RequestKey(fmt.Sprint("r", n+1))}
+		keys := []string{reservation.DefaultKeyspace.Reservation(sale.scope, h.ReservationID), reservation.DefaultKeyspace.User(sale.scope, user), reservation.DefaultKeyspace.Request(sale.scope, fmt.Sprint("r", n+1))}
 		must(t, sale.rdb.Del(t.Context(), keys...).Err())
 	}
 
@@ -159,7 +159,7 @@ func TestAClickThatIsRejectedForALostClicksOrderHearsOfThatOrder(t *testing.T) {
 	// A failover loses the first click's reservation, so the second click reserves too.
 	first := saletest.NewPurchase(sale.scope, "buyer-1", "r1")
 	first.ID = s.want(pathBuy, sale.click(1), buyQueued).ReservationID
-	must(t, sale.rdb.Del(t.Context(), sale.scope.ReservationKey(first.ID), sale.scope.UserKey("buyer-1"), sale.scope.RequestKey("r1")).Err())
+	must(t, sale.rdb.Del(t.Context(), reservation.DefaultKeyspace.Reservation(sale.scope, first.ID), reservation.DefaultKeyspace.User(sale.scope, "buyer-1"), reservation.DefaultKeyspace.Request(sale.scope, "r1")).Err())
 
 	second := s.want(pathBuy, again, buyQueued)
 	if second.ReservationID == first.ID {
@@ -177,7 +177,7 @@ func TestAClickThatIsRejectedForALostClicksOrderHearsOfThatOrder(t *testing.T) {
 
 	hearsOfTheOrder(second.Resume)
 
-	must(t, sale.rdb.HSet(t.Context(), sale.scope.ReservationKey(second.ReservationID), "status", "RELEASED").Err())
+	must(t, sale.rdb.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(sale.scope, second.ReservationID), "status", "RELEASED").Err())
 	hearsOfTheOrder(second.Resume)
 
 	// A lookup may need a query of its own, which a crowd of retries would exhaust.
@@ -219,7 +219,7 @@ func TestEveryRouteNamesTheOrdersOwnNumber(t *testing.T) {
 	must(t, purchase.Order(t.Context(), db))
 
 	order := s.awaitBuy(resumed(sale.click(1), "poll"), buyOrdered).OrderID
-	must(t, sale.rdb.HSet(t.Context(), sale.scope.ReservationKey(purchase.ID), "status", "ORDER_CREATED", "order_id", "temporary").Err())
+	must(t, sale.rdb.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(sale.scope, purchase.ID), "status", "ORDER_CREATED", "order_id", "temporary").Err())
 
 	for _, path := range []string{pathBuy, pathReserve, pathLookup} {
 		stacktest.Await(t, path+" names the order", func() bool { return s.want(path, sale.click(1), buyOrdered).OrderID == order })

@@ -91,14 +91,14 @@ func (s *sale) click(n int) string {
 
 func (s *sale) hash(reservationID string) map[string]string {
 	s.t.Helper()
-	fields, err := s.rdb.HGetAll(s.t.Context(), s.scope.ReservationKey(reservationID)).Result()
+	fields, err := s.rdb.HGetAll(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, reservationID)).Result()
 	must(s.t, err)
 	return fields
 }
 
 func (s *sale) reserved() int {
 	s.t.Helper()
-	n, err := s.rdb.HGet(s.t.Context(), s.scope.StockKey(), "reserved").Int()
+	n, err := s.rdb.HGet(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "reserved").Int()
 	must(s.t, err)
 	return n
 }

@@ -230,7 +230,7 @@ func TestItSellsOnceRedisComesUp(t *testing.T) {
 func TestASaleWithoutABucketCountIsBusyAndSaysWhy(t *testing.T) {
 	t.Parallel()
 	sale := onSale(t, 1)
-	must(t, sale.rdb.HDel(t.Context(), sale.scope.MetaKey(), "buckets").Err())
+	must(t, sale.rdb.HDel(t.Context(), reservation.DefaultKeyspace.Meta(sale.scope), "buckets").Err())
 	s := start(t, sale.settings)
 	s.want(pathReserve, sale.click(1), "200 SYSTEM_BUSY repeat")
 	if log := s.logged.String(); !strings.Contains(log, "bucket count") || !strings.Contains(log, "scope roll") || strings.Contains(log, "NewCatalog") ||
@@ -298,7 +298,7 @@ func TestALookupFindsAnOrderThatRedisHasLost(t *testing.T) {
 	purchase := saletest.NewPurchase(sale.scope, "buyer-1", "r1")
 	purchase.ID = start(t, sale.settings).want(pathReserve, sale.click(1), queued).ReservationID
 	must(t, purchase.Order(t.Context(), db))
-	must(t, sale.rdb.Del(t.Context(), sale.scope.ReservationKey(purchase.ID), sale.scope.RequestKey("r1"), sale.scope.UserKey("buyer-1")).Err())
+	must(t, sale.rdb.Del(t.Context(), reservation.DefaultKeyspace.Reservation(sale.scope, purchase.ID), reservation.DefaultKeyspace.Request(sale.scope, "r1"), reservation.DefaultKeyspace.User(sale.scope, "buyer-1")).Err())
 	for _, address := range []string{login.String(), stacktest.PgBouncer(t, login.String(), "pool_mode = transaction")} {
 		sale.settings.Gateway.PostgresURL = address
 		s := start(t, sale.settings)

@@ -90,8 +90,8 @@ func (s *soldOutSale) wantAll(when string, answers []string, allowed ...string) 
 }
 
 func (s *soldOutSale) setMeta(field string, value any) (old string) {
-	old = s.rdb.HGet(s.t.Context(), s.scope.MetaKey(), field).Val()
-	must(s.t, s.rdb.HSet(s.t.Context(), s.scope.MetaKey(), field, value).Err())
+	old = s.rdb.HGet(s.t.Context(), reservation.DefaultKeyspace.Meta(s.scope), field).Val()
+	must(s.t, s.rdb.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(s.scope), field, value).Err())
 
 	return old
 }
@@ -169,7 +169,7 @@ func (s *soldOutSale) aUnitComesBack() {
 		"after a release": {"initial", 1, "reserved", 0, "available", 1},
 	} {
 		s.awaitCrowd()
-		must(s.t, s.rdb.HSet(s.t.Context(), s.scope.StockKey(), counters...).Err())
+		must(s.t, s.rdb.HSet(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope), counters...).Err())
 		s.wantAll(when, []string{s.crowded.post(pathReserve, s.newClick()).summary()}, queued)
 	}
 }
@@ -182,7 +182,7 @@ func (s *soldOutSale) theSaleRolls() {
 	s.scope.Version++
 	saletest.Provision(s.t, saletest.Scripts(s.t, s.rdb), s.scope, 1)
 	s.setMeta("previous_versions", fmt.Sprint(s.scope.Version-1, ":1"))
-	must(s.t, s.rdb.Set(s.t.Context(), reservation.CurrentVersionKey(s.scope.ActivityID), s.scope.Version, 0).Err())
+	must(s.t, s.rdb.Set(s.t.Context(), reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID), s.scope.Version, 0).Err())
 
 	winner := s.newClick()
 	upToDate.want(pathReserve, winner, queued)

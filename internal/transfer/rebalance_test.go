@@ -221,13 +221,13 @@ func (m many) BookWithdrawal(context.Context, transfer.Transfer, int64) error { 
 func TestRebalancerNamesWhatItCannotRead(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	lost, wrong, other := newWorld(t, store, client, 10, 0), newWorld(t, store, client, 10, 0), newWorld(t, store, client, 10, 0)
-	lost.must(client.Del(t.Context(), lost.key.Scope(1).StockKey()).Err())
-	lost.must(client.Set(t.Context(), wrong.key.Scope(1).RequestShardKey(7), "no hash", 0).Err())
+	lost.must(client.Del(t.Context(), reservation.DefaultKeyspace.Stock(lost.key.Scope(1))).Err())
+	lost.must(client.Set(t.Context(), reservation.DefaultKeyspace.RequestShard(wrong.key.Scope(1), 7), "no hash", 0).Err())
 	planner := other.planner()
 	planner.Journal = many{lost, wrong, other}
 	r := &transfer.Rebalancer{Planner: planner, Demand: store, Limits: transfer.Limits{Share: 50, MinUnits: 1, MaxUnits: 1000}, Actor: "test"}
 	for n := range 2 {
-		lost.must(client.HSet(t.Context(), other.key.Scope(1).RequestShardKey(0), fmt.Sprint("q", n), "x").Err())
+		lost.must(client.HSet(t.Context(), reservation.DefaultKeyspace.RequestShard(other.key.Scope(1), 0), fmt.Sprint("q", n), "x").Err())
 		_, err := r.Pass(t.Context())
 		for _, scope := range []reservation.Scope{lost.key.Scope(1), wrong.key.Scope(1)} {
 			if err == nil || !strings.Contains(err.Error(), scope.Tag()) {

@@ -15,6 +15,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/seeded"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reservation"
 )
 
 var histories = flag.Uint64("histories", 100, "how many long histories are played")
@@ -51,7 +52,7 @@ func newBroken(t *testing.T, units ...int64) *broken {
 // owner is the master that serves a bucket.
 func (b *broken) owner(bucket int64) *devstack.Service {
 	b.Helper()
-	owner, err := b.nodes.Owner(b.Context(), b.key.Scope(bucket).StockKey())
+	owner, err := b.nodes.Owner(b.Context(), reservation.DefaultKeyspace.Stock(b.key.Scope(bucket)))
 	b.must(err)
 	return owner
 }
@@ -153,7 +154,7 @@ func TestSlowSlotMigrationDuringATransfer(t *testing.T) {
 // its keys moved already; the function returned moves the rest.
 func (b *broken) migrate(bucket int64) (finish func()) {
 	b.Helper()
-	stock := b.key.Scope(bucket).StockKey()
+	stock := reservation.DefaultKeyspace.Stock(b.key.Scope(bucket))
 	move, err := b.nodes.MoveSlot(b.Context(), stock, b.owner(1-bucket))
 	b.must(err)
 	b.must(move.Keys(b.Context(), stock))

@@ -107,8 +107,8 @@ func TestReceiverSellsAgain(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	w := newWorld(t, store, client, 1, 0)
 	receiver := w.key.Scope(1)
-	w.must(client.Set(t.Context(), receiver.SoldOutKey(), "1", 0).Err())
-	events := client.Subscribe(t.Context(), receiver.EventsChannel())
+	w.must(client.Set(t.Context(), reservation.DefaultKeyspace.SoldOut(receiver), "1", 0).Err())
+	events := client.Subscribe(t.Context(), reservation.DefaultKeyspace.Events(receiver))
 	defer func() { _ = events.Close() }()
 	_, err := events.Receive(t.Context()) // waits for the subscription
 	w.must(err)
@@ -117,10 +117,10 @@ func TestReceiverSellsAgain(t *testing.T) {
 	if message, err := events.ReceiveMessage(t.Context()); err != nil || message.Payload != "available" {
 		t.Errorf("message %v, %v", message, err)
 	}
-	if n := client.Exists(t.Context(), receiver.SoldOutKey()).Val(); n != 0 {
+	if n := client.Exists(t.Context(), reservation.DefaultKeyspace.SoldOut(receiver)).Val(); n != 0 {
 		t.Error("the receiver is still marked as sold out")
 	}
-	if client.Get(t.Context(), w.key.Scope(0).SoldOutKey()).Val() != "1" {
+	if client.Get(t.Context(), reservation.DefaultKeyspace.SoldOut(w.key.Scope(0))).Val() != "1" {
 		t.Error("the donor gave its last unit and is not marked as sold out")
 	}
 }
@@ -181,16 +181,16 @@ func TestConflict(t *testing.T) {
 		cause string
 	}{
 		"a unit more than allocated": {func(w *world, _ transfer.Transfer) {
-			w.must(w.client.HSet(w.Context(), w.key.Scope(1).StockKey(), "initial", 1, "available", 1).Err())
+			w.must(w.client.HSet(w.Context(), reservation.DefaultKeyspace.Stock(w.key.Scope(1)), "initial", 1, "available", 1).Err())
 		}, transfer.CauseSum},
 		"the marker of the other leg": {func(w *world, row transfer.Transfer) {
-			w.must(w.client.HSet(w.Context(), w.key.Scope(0).TransferKey(row.ID), "leg", "in", "amount", 1, "updated_at_ms", 1).Err())
+			w.must(w.client.HSet(w.Context(), reservation.DefaultKeyspace.Transfer(w.key.Scope(0), row.ID), "leg", "in", "amount", 1, "updated_at_ms", 1).Err())
 		}, transfer.CauseMarker},
 		"a marker that is none": {func(w *world, row transfer.Transfer) {
-			w.must(w.client.HSet(w.Context(), w.key.Scope(0).TransferKey(row.ID), "amount", "many").Err())
+			w.must(w.client.HSet(w.Context(), reservation.DefaultKeyspace.Transfer(w.key.Scope(0), row.ID), "amount", "many").Err())
 		}, transfer.CauseMarker},
 		"more out than planned": {func(w *world, row transfer.Transfer) {
-			w.must(w.client.HSet(w.Context(), w.key.Scope(0).TransferKey(row.ID), "leg", "out", "amount", 5, "updated_at_ms", 1).Err())
+			w.must(w.client.HSet(w.Context(), reservation.DefaultKeyspace.Transfer(w.key.Scope(0), row.ID), "leg", "out", "amount", 5, "updated_at_ms", 1).Err())
 		}, transfer.CauseMarker},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -217,7 +217,7 @@ func TestMissingBucket(t *testing.T) {
 	store, client := openStore(t, stacktest.Shared(t).Redis().Addr())
 	w := newWorld(t, store, client, 9, 0, 0)
 	w.plan(0, 1, 4)
-	w.must(client.Del(t.Context(), w.key.Scope(2).StockKey()).Err())
+	w.must(client.Del(t.Context(), reservation.DefaultKeyspace.Stock(w.key.Scope(2))).Err())
 	tally, err := w.worker().Pass(t.Context())
 	if !errors.Is(err, transfer.ErrUnreadable) || tally.HasFailed() || len(w.tasks) != 0 || w.stock(0).Available != 9 {
 		t.Errorf("%v, tasks %v, %d available", err, w.tasks, w.stock(0).Available)
@@ -355,7 +355,7 @@ func TestPlan(t *testing.T) {
 
 func (w *world) setState(bucket int64, state lua.State) {
 	w.Helper()
-	w.must(w.client.HSet(w.Context(), w.key.Scope(bucket).MetaKey(), "state", string(state)).Err())
+	w.must(w.client.HSet(w.Context(), reservation.DefaultKeyspace.Meta(w.key.Scope(bucket)), "state", string(state)).Err())
 }
 
 // many journals n cancelled transfers.

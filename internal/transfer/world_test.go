@@ -196,7 +196,7 @@ func (w *world) read(bucket int64) transfer.Reading {
 // trade moves n units from available to reserved, or back.
 func (w *world) trade(bucket, n int64) {
 	w.Helper()
-	key := w.key.Scope(bucket).StockKey()
+	key := reservation.DefaultKeyspace.Stock(w.key.Scope(bucket))
 	_, err := w.client.TxPipelined(w.Context(), func(pipe redis.Pipeliner) error {
 		pipe.HIncrBy(w.Context(), key, "available", -n)
 		pipe.HIncrBy(w.Context(), key, "reserved", n)
@@ -254,11 +254,11 @@ type image struct {
 
 func (w *world) keysOf(bucket int64) []string {
 	s := w.key.Scope(bucket)
-	keys := []string{s.MetaKey(), s.StockKey(), s.SoldOutKey()}
+	keys := []string{reservation.DefaultKeyspace.Meta(s), reservation.DefaultKeyspace.Stock(s), reservation.DefaultKeyspace.SoldOut(s)}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, t := range w.version.Transfers {
-		keys = append(keys, s.TransferKey(t.ID))
+		keys = append(keys, reservation.DefaultKeyspace.Transfer(s, t.ID))
 	}
 	return keys
 }

@@ -18,7 +18,9 @@ func Facts(v Version) ledger.Version {
 		facts.Units += b.Supplied
 	}
 	if v.Kept != nil {
-		facts.Successor, facts.Kept, facts.Layout = v.Successor, *v.Kept, v.Layout
+		facts.Successor = v.Successor
+		facts.Kept = *v.Kept
+		facts.Layout = v.Layout
 	}
 	return facts
 }

@@ -84,7 +84,9 @@ func (g *Gateway) DeliverAll(ctx context.Context, faults Faults, delays Delays, 
 // timedOut is how a gateway sees sends whose answer it did not get.
 func timedOut(results []rocketmq.SendResult) []rocketmq.SendResult {
 	for i := range results {
-		results[i].Outcome, results[i].Position, results[i].Cause = reservation.SendUnknown, "", rocketmq.CauseSendTimeout
+		results[i].Outcome = reservation.SendUnknown
+		results[i].Position = ""
+		results[i].Cause = rocketmq.CauseSendTimeout
 	}
 	return results
 }
@@ -146,7 +148,7 @@ func (g *Gateway) deleteHashes(ctx context.Context, rs []reservation.Reservation
 	defer cancel()
 	pipe := g.Redis.Pipeline()
 	for _, r := range rs {
-		pipe.Del(ctx, r.Scope().ReservationKey(r.ID))
+		pipe.Del(ctx, reservation.DefaultKeyspace.Reservation(r.Scope(), r.ID))
 	}
 	if _, err := pipe.Exec(ctx); err != nil {
 		return fmt.Errorf("delete the hashes of %d reservations: %w", len(rs), err)

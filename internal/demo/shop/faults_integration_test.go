@@ -455,7 +455,7 @@ func TestRollback(t *testing.T) {
 				t.Fatal(err)
 			}
 			reservedIn := func(bucket int64) int {
-				n, err := s.client.HGet(t.Context(), s.activity.Scope(bucket).StockKey(), "reserved").Int()
+				n, err := s.client.HGet(t.Context(), reservation.DefaultKeyspace.Stock(s.activity.Scope(bucket)), "reserved").Int()
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -477,11 +477,11 @@ func TestRollback(t *testing.T) {
 			var kept int
 			for _, sold := range sale.Ledger().Of(s.activity.Scope(1)) {
 				scope := s.activity.Scope(1)
-				n, err := s.client.Exists(t.Context(), scope.ReservationKey(sold.Reservation.ID)).Result()
+				n, err := s.client.Exists(t.Context(), reservation.DefaultKeyspace.Reservation(scope, sold.Reservation.ID)).Result()
 				if err != nil {
 					t.Fatal(err)
 				}
-				userKey, err := s.client.Exists(t.Context(), scope.UserKey(sold.Reservation.UserID)).Result()
+				userKey, err := s.client.Exists(t.Context(), reservation.DefaultKeyspace.User(scope, sold.Reservation.UserID)).Result()
 				if err != nil || userKey != n {
 					t.Fatalf("marker of %s: %d beside %d, %v", sold.Reservation.UserID, userKey, n, err)
 				}
@@ -494,7 +494,7 @@ func TestRollback(t *testing.T) {
 			if got := reservedIn(1); got != kept {
 				t.Errorf("bucket 1 has %d reserved, %d reservations are left", got, kept)
 			}
-			if ttl, err := s.client.PTTL(t.Context(), s.activity.Scope(1).StockKey()).Result(); err != nil || ttl <= 0 {
+			if ttl, err := s.client.PTTL(t.Context(), reservation.DefaultKeyspace.Stock(s.activity.Scope(1))).Result(); err != nil || ttl <= 0 {
 				t.Errorf("the stock's time to live is %s, %v", ttl, err)
 			}
 		})
@@ -527,7 +527,7 @@ func TestRollbackTakesTransfersBack(t *testing.T) {
 			}
 			amounts := func(scope reservation.Scope) string {
 				var all []string
-				for _, key := range []string{scope.StockKey(), scope.TransferKey("before"), scope.TransferKey("since"), scope.TransferKey("never")} {
+				for _, key := range []string{reservation.DefaultKeyspace.Stock(scope), reservation.DefaultKeyspace.Transfer(scope, "before"), reservation.DefaultKeyspace.Transfer(scope, "since"), reservation.DefaultKeyspace.Transfer(scope, "never")} {
 					fields, err := s.client.HMGet(t.Context(), key, "initial", "amount").Result()
 					if err != nil {
 						t.Fatal(err)
@@ -594,8 +594,8 @@ func TestUnevenCrowd(t *testing.T) {
 	})
 	for _, scope := range s.activity.Scopes() {
 		_, err := s.client.TxPipelined(t.Context(), func(pipe redis.Pipeliner) error {
-			pipe.HIncrBy(t.Context(), scope.StockKey(), "initial", 20)
-			pipe.HIncrBy(t.Context(), scope.StockKey(), "available", 20)
+			pipe.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(scope), "initial", 20)
+			pipe.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(scope), "available", 20)
 			return nil
 		})
 		if err != nil {

@@ -22,21 +22,21 @@ type Dump struct {
 // not scan, so it misses the keys of any other reservation.
 func (g *Gateway) scopeKeys(ctx context.Context, s reservation.Scope, sold []Sold) ([]string, error) {
 	keys := []string{
-		s.MetaKey(), s.StockKey(), s.SoldOutKey(),
-		s.IndexKey(reservation.SendPending), s.IndexKey(reservation.ReservationExpiry),
+		reservation.DefaultKeyspace.Meta(s), reservation.DefaultKeyspace.Stock(s), reservation.DefaultKeyspace.SoldOut(s),
+		reservation.DefaultKeyspace.Index(s, reservation.SendPending), reservation.DefaultKeyspace.Index(s, reservation.ReservationExpiry),
 	}
 	for shard := range reservation.RequestShards {
-		keys = append(keys, s.RequestShardKey(shard))
+		keys = append(keys, reservation.DefaultKeyspace.RequestShard(s, shard))
 	}
 	for _, one := range sold {
-		keys = append(keys, s.ReservationKey(one.Reservation.ID), s.UserKey(one.Reservation.UserID))
+		keys = append(keys, reservation.DefaultKeyspace.Reservation(s, one.Reservation.ID), reservation.DefaultKeyspace.User(s, one.Reservation.UserID))
 	}
 	if g.Transfers == nil {
 		return keys, nil
 	}
 	transfers, err := g.Transfers(ctx)
 	for _, id := range transfers {
-		keys = append(keys, s.TransferKey(id))
+		keys = append(keys, reservation.DefaultKeyspace.Transfer(s, id))
 	}
 	return keys, err
 }
@@ -56,7 +56,7 @@ func (g *Gateway) step(ctx context.Context, s reservation.Scope, sold []Sold, qu
 			}
 			_, err = tx.TxPipelined(ctx, func(pipe redis.Pipeliner) error { queue(pipe, keys); return nil })
 			return err
-		}, s.StockKey())
+		}, reservation.DefaultKeyspace.Stock(s))
 		if !errors.Is(err, redis.TxFailedErr) {
 			break
 		}
@@ -183,7 +183,7 @@ func (r *Rollback) lose(ctx context.Context, g *Gateway, sold []Sold) (err error
 }
 
 func (g *Gateway) reserved(ctx context.Context, s reservation.Scope) (int64, error) {
-	n, err := g.Redis.HGet(ctx, s.StockKey(), "reserved").Int64()
+	n, err := g.Redis.HGet(ctx, reservation.DefaultKeyspace.Stock(s), "reserved").Int64()
 	if err != nil {
 		return 0, fmt.Errorf("read the stock of %s: %w", s, err)
 	}

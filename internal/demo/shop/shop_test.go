@@ -199,7 +199,7 @@ func (s *fixture) look(rs []reservation.Reservation) map[string]found {
 	all := map[string]found{}
 	for _, r := range rs {
 		scope := s.activity.Scope(r.Bucket)
-		fields, err := s.client.HGetAll(ctx, scope.ReservationKey(r.ID)).Result()
+		fields, err := s.client.HGetAll(ctx, reservation.DefaultKeyspace.Reservation(scope, r.ID)).Result()
 		if err != nil {
 			s.t.Fatal(err)
 		}
@@ -221,7 +221,7 @@ func (s *fixture) look(rs []reservation.Reservation) map[string]found {
 
 func (s *fixture) indexed(scope reservation.Scope, index reservation.Index, id string) bool {
 	s.t.Helper()
-	err := s.client.ZScore(s.t.Context(), scope.IndexKey(index), id).Err()
+	err := s.client.ZScore(s.t.Context(), reservation.DefaultKeyspace.Index(scope, index), id).Err()
 	if err != nil && !errors.Is(err, redis.Nil) {
 		s.t.Fatal(err)
 	}
@@ -275,7 +275,7 @@ func (s *fixture) stock() stock {
 	s.t.Helper()
 	var sum stock
 	for _, scope := range s.activity.Scopes() {
-		fields, err := s.client.HMGet(s.t.Context(), scope.StockKey(), "available", "reserved").Result()
+		fields, err := s.client.HMGet(s.t.Context(), reservation.DefaultKeyspace.Stock(scope), "available", "reserved").Result()
 		if err != nil {
 			s.t.Fatal(err)
 		}

@@ -12,7 +12,7 @@ import (
 func Hash(tb testing.TB, client redis.Cmdable, scope reservation.Scope, id string) map[string]string {
 	tb.Helper()
 
-	fields, err := client.HGetAll(tb.Context(), scope.ReservationKey(id)).Result()
+	fields, err := client.HGetAll(tb.Context(), reservation.DefaultKeyspace.Reservation(scope, id)).Result()
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestRedisTargetsAnswer(t *testing.T) {
@@ -22,7 +23,7 @@ func TestRedisTargetsAnswer(t *testing.T) {
 			if info, err := client.Info(t.Context(), "server").Result(); err != nil || !strings.Contains(info, "_version:"+target.Version+"\r\n") {
 				t.Errorf("the server is not version %s: %q, %v", target.Version, info, err)
 			}
-			key := stacktest.Scope(t).StockKey()
+			key := reservation.DefaultKeyspace.Stock(stacktest.Scope(t))
 			if err := client.HSet(t.Context(), key, "available", 7).Err(); err != nil {
 				t.Fatal(err)
 			}

@@ -29,7 +29,7 @@ func TestWhyABuyerIsQueued(t *testing.T) {
 		"nobody to retry it":  {retrying, worker.Group{}, "No consumer"},
 		"a dead letter":       {reservation.MessageEvidence{State: reservation.MessageDead}, worker.Group{}, "stopped retrying"},
 		"a lost message":      {reservation.MessageEvidence{State: reservation.MessageAbsent}, worker.Group{}, "not found in RocketMQ"},
-		"a broker is down":    {reservation.UnknownMessages("broker_unreachable"), worker.Group{}, "cannot be located"},
+		"a broker is down":    {reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: "broker_unreachable"}, worker.Group{}, "cannot be located"},
 		"it has been handled": {reservation.MessageEvidence{State: reservation.MessageConsumed}, worker.Group{}, ""},
 	} {
 		e := Explanation{Decided: true, Messages: c.message, Story: texts.Verbatim("Queued."), Action: reservation.Action{Verb: reservation.VerbWait}}

@@ -78,7 +78,7 @@ func TestTheSKUsOfACampaignShareOneReconciliation(t *testing.T) {
 	s.scope.SKUID += "-leaking"
 	saletest.Open(t, s.owner, s.db, s.scripts, s.scope, 5)
 	s.buy("bob", "CANCELLED", time.Second)
-	s.must(s.redis.HSet(t.Context(), s.scope.StockKey(), "available", 3, "reserved", 2).Err())
+	s.must(s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "available", 3, "reserved", 2).Err())
 	check := func(a *salereport.Report) {
 		t.Helper()
 		sound, leaking := a.SKUs[0].Versions[0].Reconciliation, a.SKUs[1].Versions[0].Reconciliation

@@ -58,7 +58,8 @@ func (v *version) count() {
 	if v.moving { // units on their way are unsold too
 		c.Units.Left, c.InMotion = c.Units.Left+v.notInRedis(), true
 	}
-	c.Daemon.Released, c.Daemon.Returned = figures.Count(v.numbers.released), figures.Count(v.numbers.returned)
+	c.Daemon.Released = figures.Count(v.numbers.released)
+	c.Daemon.Returned = figures.Count(v.numbers.returned)
 	v.checkClock()
 	var all []Purchase
 	for _, id := range slices.Sorted(maps.Keys(v.found)) {
@@ -237,7 +238,9 @@ func (c *counted) withOrdersOf(now *counted) counted {
 		}
 		now = new(*c)
 		now.Buyers.Ordered, now.Buyers.Cancelled = c.Buyers.Ordered-since, c.Buyers.Cancelled+since
-		now.Units.Sold, now.Units.Paid, now.Units.Unpaid = c.Units.Sold-since, figures.Unknown, figures.Unknown
+		now.Units.Sold = c.Units.Sold - since
+		now.Units.Paid = figures.Unknown
+		now.Units.Unpaid = figures.Unknown
 	}
 	u, b := &updated.Units, &updated.Buyers
 	u.Sold, u.Paid, u.Unpaid, updated.Sales = now.Units.Sold, now.Units.Paid, now.Units.Unpaid, now.Sales
@@ -247,7 +250,8 @@ func (c *counted) withOrdersOf(now *counted) counted {
 	case now.orders() > c.orders(), u.HeldByCancelled < 0 && u.HeldByCancelled != figures.Unknown: // it sold after it was stored
 		updated.forgetRedis()
 	case b.Ordered != c.Buyers.Ordered: // only Redis knew which of these the cancelled orders were
-		updated.NotOrdered, updated.Daemon.SoldAgain = nil, figures.Unknown
+		updated.NotOrdered = nil
+		updated.Daemon.SoldAgain = figures.Unknown
 		if c.Daemon.ResentOrdered != 0 {
 			updated.Daemon.ResentOrdered = figures.Unknown
 		}
@@ -260,7 +264,8 @@ func (c *counted) finish(hasPaid bool) {
 	c.Sales = thinned(c.Sales)
 	slices.Sort(c.WaitsMS)
 	if !hasPaid {
-		c.Units.Paid, c.Units.Unpaid = figures.Unknown, figures.Unknown
+		c.Units.Paid = figures.Unknown
+		c.Units.Unpaid = figures.Unknown
 	}
 }
 

@@ -87,7 +87,7 @@ func TestARemainderIsNeverSpread(t *testing.T) {
 	s.buy("ann", "PAID", time.Second)
 	s.buy("bob", "PAID", time.Second)
 	s.sql(`DELETE FROM shop.orders WHERE user_id = 'bob'`)
-	s.must(s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "available", -2).Err())
+	s.must(s.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "available", -2).Err())
 	got := s.report()
 	same(t, "the units", figures.Units{Offered: 10, Sold: 1, Left: 6, Unexplained: 3, Paid: 1}, got.Total.Units)
 	if b := got.Total.Buyers; b.Queued != 2 || b.Unexplained != 1 || got.Verdict != reconcile.VerdictDrift {
@@ -243,7 +243,7 @@ func TestAStoredListKeepsWhatRedisHasLost(t *testing.T) {
 	}
 	before := export()
 	for _, b := range before {
-		s.must(s.redis.Del(t.Context(), s.scope.ReservationKey(b.ReservationID)).Err())
+		s.must(s.redis.Del(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, b.ReservationID)).Err())
 	}
 	if after := export(); len(before) != 5 || !reflect.DeepEqual(before, after) {
 		t.Errorf("before: %+v\nafter: %+v", before, after)
@@ -270,12 +270,12 @@ func TestResentOrdersAreCountedExactlyOrNotAtAll(t *testing.T) {
 	s := newShop(t, 5)
 	for id, status := range map[string]string{"ann": "PAID", "carl": "CANCELLED", "sam": "PAID"} {
 		s.buy(id, status, time.Second)
-		s.must(s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "resend_count", 1).Err())
+		s.must(s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "resend_count", 1).Err())
 	}
 	same(t, "before a return", 2, s.report().Total.Daemon.ResentOrdered)
 	s.returnUnit("carl")
 	same(t, "after it", 2, s.report().Total.Daemon.ResentOrdered)
-	s.must(s.redis.Del(t.Context(), s.scope.ReservationKey("ann")).Err())
+	s.must(s.redis.Del(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, "ann")).Err())
 	same(t, "with a lost reservation", unknown, s.report().Total.Daemon.ResentOrdered)
 }
 
@@ -417,7 +417,7 @@ func TestRefusalsAreReadOnlyOnRequest(t *testing.T) {
 	s.refuse("rob", "risk_control", s.scope.Tag())
 	s.end()
 	s.wantStored(1)
-	s.must(s.redis.Set(t.Context(), s.scope.RequestKey("nobody"), "x", time.Hour).Err())
+	s.must(s.redis.Set(t.Context(), reservation.DefaultKeyspace.Request(s.scope, "nobody"), "x", time.Hour).Err())
 	if got := s.report(); len(got.Unread) > 0 || got.Verdict != reconcile.VerdictConsistent {
 		t.Errorf("%+v", got)
 	}

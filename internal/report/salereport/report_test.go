@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func same[T any](t *testing.T, what string, want, got T, options ...cmp.Option) {
@@ -107,7 +108,7 @@ func TestASaleReportThatFailsStarvesNoOther(t *testing.T) {
 func TestALossNeverReplacesAStoredSaleReport(t *testing.T) {
 	t.Parallel()
 	for name, lose := range map[string]func(*shop){
-		"Redis loses the stock": func(s *shop) { s.must(s.redis.Del(s.t.Context(), s.scope.StockKey()).Err()) },
+		"Redis loses the stock": func(s *shop) { s.must(s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope)).Err()) },
 		"orders are archived":   func(s *shop) { s.sql(`DELETE FROM shop.orders`) },
 	} {
 		t.Run(name, func(t *testing.T) {

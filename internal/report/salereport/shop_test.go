@@ -123,7 +123,7 @@ func (s *shop) queue(id string) {
 func (s *shop) buy(id, status string, wait time.Duration) {
 	s.t.Helper()
 	s.queue(id)
-	reserved, err := s.redis.HGet(s.t.Context(), s.scope.ReservationKey(id), "reserved_at_ms").Int64()
+	reserved, err := s.redis.HGet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "reserved_at_ms").Int64()
 	s.must(err)
 	var order pgx.Batch // one transaction, as in a shop: a claim without its order is a contradiction
 	order.Queue(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, user_id, order_id, claimed_at)
@@ -164,7 +164,7 @@ func (s *shop) release(id, reason string) {
 // returnUnit puts the unit of a cancelled order on sale again.
 func (s *shop) returnUnit(id string) {
 	s.t.Helper()
-	updated, err := s.redis.HGet(s.t.Context(), s.scope.ReservationKey(id), "updated_at_ms").Int64()
+	updated, err := s.redis.HGet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "updated_at_ms").Int64()
 	s.must(err)
 	applied := s.reader.Redis.Apply(s.t.Context(), [][]reservation.Effect{{{Op: reservation.OpReturn, Scope: s.scope, ID: id, UserID: userOf(id), RequestID: id, AtMS: updated}}})
 	if applied[0][0].Result != reservation.Changed {
@@ -237,7 +237,7 @@ func (s *shop) sellOut() {
 	s.returnUnit("cleo")
 	s.buy("leo-2", "CREATED", 200*time.Millisecond)
 	s.buy("sam", "PAID", 40*time.Second)
-	s.must(s.redis.HSet(s.t.Context(), s.scope.ReservationKey("sam"), "resend_count", 1).Err())
+	s.must(s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, "sam"), "resend_count", 1).Err())
 	s.buy("bea", "PAID", 400*time.Millisecond)
 	s.queue("wendy")
 	s.queue("too-late")

@@ -46,7 +46,8 @@ const stockReads = 3
 // newReadings reads the SKUs' stock in PostgreSQL and in Redis. A stock adjustment between the two reads would look like units from
 // nowhere, so where they disagree, both are read again until they agree or stand still.
 func (r *Reader) newReadings(ctx context.Context, activityID string, skuIDs []string) ([]*skuReading, error) {
-	bySKU, before := map[string]*skuReading{}, map[string][]figures.Count{}
+	bySKU := map[string]*skuReading{}
+	before := map[string][]figures.Count{}
 	unsettled := skuIDs
 	for read := 0; read < stockReads && len(unsettled) > 0; read++ {
 		stocks, err := r.Postgres.SaleReports.StockOfSKUs(ctx, activityID, unsettled)

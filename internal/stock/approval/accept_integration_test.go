@@ -25,10 +25,10 @@ func TestAnAcceptedLossEndsAnOrphanWhoseBuyerNobodyKnows(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	id := s.loseUnseenOrder()
-	s.redis.Del(t.Context(), s.scope.RequestKey(s.orphan(id)["request_id"]))
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Request(s.scope, s.orphan(id)["request_id"]))
 	s.wantDrift(true, reconcile.CheckOrderMissing)
 	s.mustAccept(s.openTasks(reconcile.CheckOrderMissing)[0])
-	if undecided := s.redis.ZRange(t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), 0, -1).Val(); len(undecided) > 0 {
+	if undecided := s.redis.ZRange(t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), 0, -1).Val(); len(undecided) > 0 {
 		t.Errorf("still undecided: %v", undecided)
 	}
 }
@@ -58,13 +58,13 @@ func TestAnAcceptedLossLeavesTheCountExact(t *testing.T) {
 			s.wantStatus(id, reservation.StatusOrderCreated)
 			s.wantAccepted(id)
 
-			s.redis.HSet(t.Context(), s.scope.StockKey(), "available", units-3, "reserved", 3)
+			s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "available", units-3, "reserved", 3)
 			s.wantDrift(false, reconcile.CheckCountDrift)
 			drift := s.openTasks(reconcile.CheckCountDrift)[0]
 			if _, err := s.approve(drift, accept); err == nil {
 				t.Error("a leak was accepted in a bucket that sells")
 			}
-			s.redis.HSet(t.Context(), s.scope.MetaKey(), "state", "PAUSED")
+			s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(s.scope), "state", "PAUSED")
 			wantOutcomes(t, s.mustApprove(drift, all), map[approval.Outcome]int{approval.Applied: 1})
 			s.wantStock(units-2, 2, 0)
 		})
@@ -75,7 +75,7 @@ func TestALostBucketThatIsClosedIsOneLine(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.sellOne()
-	s.redis.Del(t.Context(), s.scope.MetaKey(), s.scope.StockKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(s.scope), reservation.DefaultKeyspace.Stock(s.scope))
 	if report := s.compareWithTasks(false); report.Verdict != reconcile.VerdictIncomplete || len(s.openTasks(reconcile.CheckConfigMissing)) != 1 {
 		t.Fatalf("before it is closed: %+v", report)
 	}

@@ -102,7 +102,7 @@ func (s *shop) mustAccept(t pgstore.Task) {
 func (s *shop) closeSale() {
 	s.t.Helper()
 	s.exec(`UPDATE seckill.scope SET state = 'CLOSED'`)
-	s.redis.HSet(s.t.Context(), s.scope.MetaKey(), "state", "CLOSED")
+	s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(s.scope), "state", "CLOSED")
 }
 
 func TestAnAcceptedEditHidesNoOther(t *testing.T) {
@@ -165,7 +165,7 @@ func TestAnOrderOfAnotherSizeIsAcceptedOnce(t *testing.T) {
 			s.exec(`SELECT shop.cancel_order($1)`, "o-"+id)
 			s.exec(`UPDATE shop.stock SET total = total - 1 WHERE sku_id = $1`, large.SKUID)
 			s.wantAccepted(id)
-			s.redis.HSet(t.Context(), s.scope.StockKey(), "available", units-2, "reserved", 2)
+			s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "available", units-2, "reserved", 2)
 			s.wantDrift(false, reconcile.CheckCountDrift)
 		})
 	}
@@ -202,7 +202,7 @@ func TestArchivedOrdersOfAClosedSaleAreNoFinding(t *testing.T) {
 		t.Errorf("deviation %d, %d units presumed", *row.Deviation, row.PresumedArchived)
 	}
 
-	s.redis.HSet(t.Context(), s.scope.StockKey(), "available", units-3, "reserved", 3)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "available", units-3, "reserved", 3)
 	if row := s.wantDrift(true, reconcile.CheckCountDrift).Scopes[0]; *row.Deviation != 1 {
 		t.Errorf("deviation %d beside the archived orders, want 1", *row.Deviation)
 	}

@@ -36,7 +36,7 @@ func TestRestoredHashIsAReservationAgain(t *testing.T) {
 	if after["order_id"] != "o-"+id {
 		t.Errorf("order_id %q", after["order_id"])
 	}
-	if ttl := s.redis.PTTL(t.Context(), s.scope.ReservationKey(id)).Val(); ttl <= 0 {
+	if ttl := s.redis.PTTL(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id)).Val(); ttl <= 0 {
 		t.Errorf("the hash has no expiry: %s", ttl)
 	}
 }
@@ -47,7 +47,7 @@ func TestOrphanWithoutRequestStaysWithTheOperator(t *testing.T) {
 	s := newShop(t)
 	id := s.reserve("ENQUEUED")
 	request := s.orphan(id)["request_id"]
-	s.redis.HDel(t.Context(), s.scope.RequestKey(request), request)
+	s.redis.HDel(t.Context(), reservation.DefaultKeyspace.Request(s.scope, request), request)
 	task := s.task(reservation.TaskOrphanMember)
 	report := s.mustApprove(task, all)
 	wantOutcomes(t, report, map[approval.Outcome]int{approval.Refused: 1})
@@ -123,7 +123,7 @@ func TestOrderAfterReleaseTakesAUnit(t *testing.T) {
 	s.wantStatus(id, reservation.StatusOrderCreated)
 	s.wantStatus(cancelled, reservation.StatusReleased)
 	s.wantStock(units-1, 1, 3)
-	if got := s.redis.Get(t.Context(), s.scope.UserKey(s.hash(id)["user_id"])).Val(); got != id {
+	if got := s.redis.Get(t.Context(), reservation.DefaultKeyspace.User(s.scope, s.hash(id)["user_id"])).Val(); got != id {
 		t.Errorf("the user's marker names %q", got)
 	}
 }
@@ -154,7 +154,7 @@ func TestTwoOperatorsAdoptTheSameOrphans(t *testing.T) {
 func TestApprovalsAreAnnounced(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	events := s.redis.Subscribe(t.Context(), s.scope.EventsChannel())
+	events := s.redis.Subscribe(t.Context(), reservation.DefaultKeyspace.Events(s.scope))
 	t.Cleanup(func() { _ = events.Close() })
 	if _, err := events.Receive(t.Context()); err != nil { // waits for the subscription
 		t.Fatal(err)
@@ -173,7 +173,7 @@ func TestApprovalsAreAnnounced(t *testing.T) {
 		}
 	}
 	s.wantStock(0, units, 2)
-	if got := s.redis.Get(t.Context(), s.scope.SoldOutKey()).Val(); got != "1" {
+	if got := s.redis.Get(t.Context(), reservation.DefaultKeyspace.SoldOut(s.scope)).Val(); got != "1" {
 		t.Errorf("soldout is %q", got)
 	}
 }
@@ -297,7 +297,7 @@ func TestWhatHoldsAnApprovalBack(t *testing.T) {
 			},
 		},
 		"stock lost": {
-			func(s *shop) { s.redis.Del(s.t.Context(), s.scope.StockKey()) },
+			func(s *shop) { s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope)) },
 			func(t *testing.T, report approval.Report, err error) {
 				t.Helper()
 				if err != nil || report.Counts()[approval.Failed] != 1 {
@@ -332,7 +332,7 @@ func TestPausedScopeIsRepaired(t *testing.T) {
 	s := newShop(t)
 	id := s.reserve("ENQUEUED")
 	s.orphan(id)
-	s.redis.HSet(t.Context(), s.scope.MetaKey(), "state", "PAUSED")
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(s.scope), "state", "PAUSED")
 	wantOutcomes(t, s.mustApprove(s.task(reservation.TaskOrphanMember), all), map[approval.Outcome]int{approval.Applied: 1})
 	s.wantStock(units, 0, 1)
 	s.keepsGuarantees()

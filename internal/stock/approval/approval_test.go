@@ -124,7 +124,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		h := s.orphan(id)
 		task := s.task(reservation.TaskOrphanMember)
 		s.show(task, all)
-		s.redis.HSet(t.Context(), s.scope.ReservationKey(id), h)
+		s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), h)
 		wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Moved: 1})
 		s.wantStatus(id, reservation.StatusEnqueued)
 		if s.claim(id) != "" {
@@ -137,7 +137,7 @@ func TestTheWorldMovesBetweenShowAndApprove(t *testing.T) {
 		s := newShop(t)
 		id := s.reserve("ENQUEUED")
 		h := s.orphan(id)
-		s.approver.SetGate(behind{s.approver.Gate(), func() { s.redis.HSet(t.Context(), s.scope.ReservationKey(id), h) }})
+		s.approver.SetGate(behind{s.approver.Gate(), func() { s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), h) }})
 		wantOutcomes(t, s.mustApprove(s.task(reservation.TaskOrphanMember), all), map[approval.Outcome]int{approval.Moved: 1})
 		s.wantStatus(id, reservation.StatusEnqueued) // fenced now: the daemon releases it by row 8
 		s.wantStock(units-1, 1, 0)

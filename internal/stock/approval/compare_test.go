@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func loseOrder(s *shop) { s.reserve("ENQUEUED", "ORDER_CREATED") }
@@ -39,8 +40,8 @@ func TestABulkApprovalWaitsOnce(t *testing.T) {
 	accept := approval.Selection{Action: approval.Accept}
 	pausedWith := func(fields ...any) func(*shop) {
 		return func(s *shop) {
-			s.redis.HSet(s.t.Context(), s.scope.MetaKey(), "state", "PAUSED")
-			s.redis.HSet(s.t.Context(), s.scope.StockKey(), fields...)
+			s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(s.scope), "state", "PAUSED")
+			s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope), fields...)
 		}
 	}
 	for _, c := range []struct {

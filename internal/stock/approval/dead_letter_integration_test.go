@@ -18,11 +18,11 @@ func TestAnApprovalThatFindsNoDeadLetterResolvesItsTask(t *testing.T) {
 	}{
 		"ordered after a replay": {func(s *shop, id string, _ messages) { s.mustOrder(id) }, pgstore.TaskResolved},
 		"dropped by a rebuild": {func(s *shop, id string, _ messages) {
-			s.redis.Del(s.t.Context(), s.scope.ReservationKey(id), s.scope.IndexKey(reservation.ReservationExpiry))
+			s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry))
 		}, pgstore.TaskResolved},
 		"RocketMQ is down": {func(_ *shop, _ string, mq messages) { clear(mq) }, pgstore.TaskOpen},
 		"Redis has lost the bucket": {func(s *shop, id string, _ messages) {
-			s.redis.Del(s.t.Context(), s.scope.MetaKey(), s.scope.StockKey(), s.scope.ReservationKey(id), s.scope.IndexKey(reservation.ReservationExpiry))
+			s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Meta(s.scope), reservation.DefaultKeyspace.Stock(s.scope), reservation.DefaultKeyspace.Reservation(s.scope, id), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry))
 		}, pgstore.TaskOpen},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -76,7 +76,7 @@ func TestOrderCancelledDuringTheTransferTakesNoUnit(t *testing.T) {
 		s.reserve()
 	}
 	s.sibling(units)
-	s.beforeReading(s.scope.VersionID().Scope(1).StockKey(), sync.OnceFunc(func() {
+	s.beforeReading(reservation.DefaultKeyspace.Stock(s.scope.VersionID().Scope(1)), sync.OnceFunc(func() {
 		s.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE reservation_id = $1`, id)
 	}))
 	wantOutcomes(t, s.mustApprove(s.task(reservation.TaskOrderAfterRelease), all), map[approval.Outcome]int{approval.Moved: 1})

@@ -114,7 +114,7 @@ func (s *shop) release(id string) {
 func (s *shop) orphan(id string) map[string]string {
 	s.t.Helper()
 	h := s.hash(id)
-	if err := s.redis.Del(s.t.Context(), s.scope.ReservationKey(id)).Err(); err != nil {
+	if err := s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id)).Err(); err != nil {
 		s.t.Fatal(err)
 	}
 	return h

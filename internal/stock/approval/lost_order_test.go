@@ -51,7 +51,7 @@ func TestALostOrderIsReleasedOnlyBehindAFence(t *testing.T) {
 	if s.order(lost) == nil {
 		t.Error("the released reservation got an order")
 	}
-	if s.redis.Exists(t.Context(), s.scope.UserKey("u1")).Val() != 0 {
+	if s.redis.Exists(t.Context(), reservation.DefaultKeyspace.User(s.scope, "u1")).Val() != 0 {
 		t.Error("its buyer is still refused")
 	}
 	s.exec(`UPDATE shop.stock SET sold = 2`)

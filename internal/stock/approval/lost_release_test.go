@@ -16,7 +16,8 @@ func TestOrderAfterReleaseWithoutItsHash(t *testing.T) {
 	s := newShop(t)
 	id, _ := s.orderedAfterRelease(), s.orderedAfterRelease()
 	s.compare()
-	task, userKey := s.opened(reservation.TaskOrderAfterRelease), s.scope.UserKey(s.hash(id)["user_id"])
+	task := s.opened(reservation.TaskOrderAfterRelease)
+	userKey := reservation.DefaultKeyspace.User(s.scope, s.hash(id)["user_id"])
 	approve := func(status reservation.Status, reserved int64) {
 		t.Helper()
 		wantOutcomes(t, s.mustApprove(task, only(id)), map[approval.Outcome]int{approval.Applied: 1})
@@ -24,7 +25,7 @@ func TestOrderAfterReleaseWithoutItsHash(t *testing.T) {
 		s.wantStock(units-reserved, reserved, 2)
 	}
 
-	s.redis.Del(t.Context(), s.scope.ReservationKey(id))
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id))
 	s.pause()
 	if p := s.show(s.task(reconcile.CheckCountDrift), all).Proposals[0]; p.Action != approval.None || !strings.Contains(p.Why.EN, task.Kind) {
 		t.Errorf("a recount must wait for the task: %+v", p)
@@ -33,7 +34,7 @@ func TestOrderAfterReleaseWithoutItsHash(t *testing.T) {
 	approve(reservation.StatusOrderCreated, 1)
 
 	// The task is still open for the other one. A second loss must not cost a second unit.
-	s.redis.Del(t.Context(), s.scope.ReservationKey(id), userKey)
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), userKey)
 	approve(reservation.StatusOrderCreated, 1)
 }
 
@@ -45,7 +46,7 @@ func TestProposalsForLostReleases(t *testing.T) {
 		id = s.orderedAfterRelease()
 		hash := s.orphan(id)
 		if withRequest {
-			s.redis.HDel(ctx, s.scope.RequestKey(hash["request_id"]), hash["request_id"])
+			s.redis.HDel(ctx, reservation.DefaultKeyspace.Request(s.scope, hash["request_id"]), hash["request_id"])
 		}
 		return id, hash["user_id"]
 	}
@@ -54,7 +55,7 @@ func TestProposalsForLostReleases(t *testing.T) {
 	cancelled, _ := lose(true)
 	s.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE reservation_id = $1`, cancelled)
 	overtaken, user := lose(true)
-	s.redis.Set(ctx, s.scope.UserKey(user), s.reserve(), time.Hour)
+	s.redis.Set(ctx, reservation.DefaultKeyspace.User(s.scope, user), s.reserve(), time.Hour)
 
 	task := s.task(reservation.TaskOrderAfterRelease)
 	task.Sample, task.Count = []string{traceless, cancelled, overtaken}, 4
@@ -67,9 +68,9 @@ func TestAnOrdinarySaleIsNotTakenForALostRelease(t *testing.T) {
 	s := newShop(t)
 	released, sold := s.orderedAfterRelease(), s.reserve("ENQUEUED")
 	s.mustOrder(sold)
-	s.redis.ZRem(t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), sold)
+	s.redis.ZRem(t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), sold)
 	s.orphan(released)
-	s.redis.Del(t.Context(), s.scope.UserKey(s.orphan(sold)["user_id"]))
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.User(s.scope, s.orphan(sold)["user_id"]))
 
 	task := s.task(reservation.TaskOrderAfterRelease)
 	task.Sample, task.Count = []string{released}, 2

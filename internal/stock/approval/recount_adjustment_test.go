@@ -7,6 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // A recount goes by the markers. It must not count the units of a stock adjustment that has not arrived yet.
@@ -18,8 +19,8 @@ func TestRecountCountsAdjustments(t *testing.T) {
 	s.exec(`INSERT INTO seckill.stock_supply (supply_id, activity_id, sku_id, activity_version, bucket_id, amount, booked, state, request_id, reason, created_by)
 		SELECT id, $1, $2, $3, 0, amount, abs(amount), 'DONE', id, '', 'test' FROM (VALUES ('in', 7), ('out', -2), ('undone', 30)) AS v (id, amount)`,
 		s.scope.ActivityID, s.scope.SKUID, s.scope.Version)
-	s.redis.HSet(t.Context(), s.scope.TransferKey("in"), "leg", "in", "amount", 7, "updated_at_ms", 1)
-	s.redis.HSet(t.Context(), s.scope.TransferKey("out"), "leg", "out", "amount", 2, "updated_at_ms", 1)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Transfer(s.scope, "in"), "leg", "in", "amount", 7, "updated_at_ms", 1)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Transfer(s.scope, "out"), "leg", "out", "amount", 2, "updated_at_ms", 1)
 	s.setStock("available", 5)
 	task := s.task(reconcile.CheckInvariantBroken)
 	s.pause()

@@ -48,7 +48,7 @@ func TestRecountThatMoved(t *testing.T) {
 		"resumed":          func(s *shop) { s.setState(lua.StatePaused, lua.StateActive) },
 		"an order is gone": func(s *shop) { s.exec(`DELETE FROM shop.orders WHERE status = 'CREATED'`) },
 		"a reservation that nothing finds": func(s *shop) {
-			s.redis.ZRem(s.t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), s.ids[2])
+			s.redis.ZRem(s.t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), s.ids[2])
 		},
 		"units that a transfer brought": func(s *shop) { s.brought(5) },
 	} {
@@ -139,9 +139,9 @@ func TestRecountBesideABrokenSibling(t *testing.T) {
 		}
 	}
 	sibling := s.scope.VersionID().Scope(1)
-	s.redis.HSet(t.Context(), sibling.StockKey(), "initial", "many")
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(sibling), "initial", "many")
 	advises("reconciler reconcile " + texts.BucketFlags(sibling))
-	s.redis.Del(t.Context(), sibling.StockKey(), sibling.MetaKey())
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(sibling), reservation.DefaultKeyspace.Meta(sibling))
 	advises("reconciler scope close " + texts.VersionFlags(sibling.VersionID()))
 }
 
@@ -153,7 +153,7 @@ func TestRecountCountsWhatIsOnItsWay(t *testing.T) {
 	s.sibling(units + 5)
 	s.exec(`INSERT INTO seckill.bucket_transfer (transfer_id, activity_id, sku_id, activity_version, donor_bucket, receiver_bucket, amount, created_by)
 		VALUES ('t', $1, $2, $3, 0, 1, 6, 'test')`, s.scope.ActivityID, s.scope.SKUID, s.scope.Version)
-	s.redis.HSet(t.Context(), s.scope.TransferKey("t"), "leg", "out", "amount", 6, "updated_at_ms", 1)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Transfer(s.scope, "t"), "leg", "out", "amount", 6, "updated_at_ms", 1)
 	s.setStock("initial", units-5-6)
 	task := s.task(reconcile.CheckInvariantBroken)
 	s.pause()
@@ -168,7 +168,7 @@ func (s *shop) brought(amount int64) {
 	s.sibling(units - amount)
 	s.exec(`INSERT INTO seckill.bucket_transfer (transfer_id, activity_id, sku_id, activity_version, donor_bucket, receiver_bucket, amount, created_by)
 		VALUES ('t', $1, $2, $3, 1, 0, $4, 'test')`, s.scope.ActivityID, s.scope.SKUID, s.scope.Version, amount)
-	s.redis.HSet(s.t.Context(), s.scope.TransferKey("t"), "leg", "in", "amount", amount, "updated_at_ms", 1)
+	s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Transfer(s.scope, "t"), "leg", "in", "amount", amount, "updated_at_ms", 1)
 }
 
 // A bucket to which a transfer brought units is recounted with them.
@@ -218,8 +218,8 @@ func TestRecountLeavesRoomForRestores(t *testing.T) {
 	s := newShop(t)
 	lost := s.sold()
 	h := s.orphan(lost)
-	s.redis.Del(t.Context(), s.scope.UserKey(h["user_id"]))
-	s.redis.HDel(t.Context(), s.scope.RequestKey(h["request_id"]), h["request_id"])
+	s.redis.Del(t.Context(), reservation.DefaultKeyspace.User(s.scope, h["user_id"]))
+	s.redis.HDel(t.Context(), reservation.DefaultKeyspace.Request(s.scope, h["request_id"]), h["request_id"])
 	s.setStock("available", 99)
 	task := s.task(reconcile.CheckInvariantBroken)
 	s.pause()
@@ -266,7 +266,7 @@ func TestKindsThatAreExplained(t *testing.T) {
 		}, []string{"orders `late`", "claim `FENCED`"}},
 		reconcile.CheckMalformedReservation: {func(s *shop) string {
 			id := s.reserve()
-			s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "status", "ODD")
+			s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "status", "ODD")
 			return id
 		}, []string{"its status is not recognised"}},
 		reconcile.CheckOrderScopeMismatch: {func(s *shop) string {
@@ -310,9 +310,10 @@ func TestOrderAfterReleaseBesideANewerReservation(t *testing.T) {
 	s := newShop(t)
 	id := s.orderedAfterRelease()
 	newer := s.reserve("ENQUEUED", "RELEASE_PENDING")
-	old, marker := s.hash(newer), s.scope.UserKey(s.hash(id)["user_id"])
-	s.redis.Rename(t.Context(), s.scope.UserKey(old["user_id"]), marker)
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(newer), "user_id", s.hash(id)["user_id"])
+	old := s.hash(newer)
+	marker := reservation.DefaultKeyspace.User(s.scope, s.hash(id)["user_id"])
+	s.redis.Rename(t.Context(), reservation.DefaultKeyspace.User(s.scope, old["user_id"]), marker)
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, newer), "user_id", s.hash(id)["user_id"])
 	task := s.task(reservation.TaskOrderAfterRelease)
 	plan := s.show(task, all)
 	if p := plan.Proposals[0]; p.Action != approval.None || p.Expected.Newer != newer || !strings.Contains(p.Why.EN, "newer reservation, `"+newer) {

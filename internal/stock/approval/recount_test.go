@@ -84,14 +84,14 @@ func (s *shop) pause() { s.t.Helper(); s.setState(lua.StateActive, lua.StatePaus
 
 func (s *shop) setStock(pairs ...any) {
 	s.t.Helper()
-	if err := s.redis.HSet(s.t.Context(), s.scope.StockKey(), pairs...).Err(); err != nil {
+	if err := s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope), pairs...).Err(); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
 func (s *shop) rawStock() string {
 	s.t.Helper()
-	h, err := s.redis.HMGet(s.t.Context(), s.scope.StockKey(), "initial", "available", "reserved", "released_total").Result()
+	h, err := s.redis.HMGet(s.t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "initial", "available", "reserved", "released_total").Result()
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -208,7 +208,7 @@ func TestLeakedReservations(t *testing.T) {
 	leaked := []string{s.reserve("ENQUEUED"), s.reserve("ENQUEUED")}
 	for _, id := range leaked {
 		s.orphan(id)
-		s.redis.ZRem(t.Context(), s.scope.IndexKey(reservation.ReservationExpiry), id)
+		s.redis.ZRem(t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), id)
 	}
 	s.wantFindings(reconcile.CheckCancelledHoldsStock, reconcile.CheckCountDrift, reconcile.CheckLeakedReservation, reconcile.CheckLeakedReservation)
 	task := s.opened(reconcile.CheckLeakedReservation)

@@ -15,7 +15,7 @@ func TestRecountIsRefusedBesideAnUnindexedReservationThatNeedsAnOperator(t *test
 	t.Parallel()
 	for check, damage := range map[string]func(s *shop, id string){
 		reconcile.CheckMalformedReservation: func(s *shop, id string) {
-			s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "status", "?")
+			s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "status", "?")
 		},
 		reconcile.CheckOrderCreatedWithoutOrder: func(s *shop, id string) {
 			b := s.runner.Batch()

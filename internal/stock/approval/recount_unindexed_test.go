@@ -18,8 +18,8 @@ func (s *shop) unindexed() string {
 	ctx, id := s.t.Context(), s.reserve("ENQUEUED")
 	request := s.hash(id)["request_id"]
 	pipe := s.redis.Pipeline()
-	pipe.HDel(ctx, s.scope.RequestKey(request), request)
-	pipe.ZRem(ctx, s.scope.IndexKey(reservation.ReservationExpiry), id)
+	pipe.HDel(ctx, reservation.DefaultKeyspace.Request(s.scope, request), request)
+	pipe.ZRem(ctx, reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), id)
 	if _, err := pipe.Exec(ctx); err != nil {
 		s.t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func TestRecountWithoutScanFreesNoUnitOfADamagedStock(t *testing.T) {
 	s.pause()
 	s.setStock("available", units)
 	s.wantRecount(reconcile.CheckInvariantBroken, approval.Refused, "+scan")
-	if reserved := s.redis.HGet(t.Context(), s.scope.StockKey(), "reserved").Val(); reserved != "1" {
+	if reserved := s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "reserved").Val(); reserved != "1" {
 		t.Errorf("reserved is %s, want 1", reserved)
 	}
 }
@@ -81,7 +81,7 @@ func TestAHoldDuringTheSearchStopsTheRecount(t *testing.T) {
 	s.pause()
 	s.compare()
 	task := s.opened(reconcile.CheckCountDrift)
-	s.beforeReading(s.scope.ReservationKey("*"), sync.OnceFunc(func() {
+	s.beforeReading(reservation.DefaultKeyspace.Reservation(s.scope, "*"), sync.OnceFunc(func() {
 		if err := s.daemon.Postgres.Registry.HoldScopes(t.Context(), []reservation.Scope{s.scope}, "bob", "wait"); err != nil {
 			t.Error(err)
 		}

@@ -85,8 +85,8 @@ func TestAShortfallAfterALostAdditionAdvisesRepeatingIt(t *testing.T) {
 		if _, err := s.approve(task, resend); err == nil || !strings.Contains(err.Error(), advice) {
 			t.Errorf("got %v, want the advice %q", err, advice)
 		}
-		s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "initial", 5)
-		s.redis.HIncrBy(t.Context(), s.scope.StockKey(), "available", 5)
+		s.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "initial", 5)
+		s.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "available", 5)
 	}
 }
 

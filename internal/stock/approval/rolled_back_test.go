@@ -49,7 +49,7 @@ func TestARolledBackOrderIsReleasedOnlyAfterItsRestock(t *testing.T) {
 		if reason := s.hash(id)["release_reason"]; reason != "order_rolled_back" {
 			t.Errorf("%s was released as %q, which lookups do not show as cancelled", id, reason)
 		}
-		if s.order(id) == nil || s.redis.Exists(t.Context(), s.scope.UserKey(s.hash(id)["user_id"])).Val() != 0 {
+		if s.order(id) == nil || s.redis.Exists(t.Context(), reservation.DefaultKeyspace.User(s.scope, s.hash(id)["user_id"])).Val() != 0 {
 			t.Errorf("%s can get its order back, or its buyer cannot buy again", id)
 		}
 	}
@@ -119,7 +119,7 @@ func TestAReleaseOfARolledBackOrderIsFencedAgainAfterARestore(t *testing.T) {
 	}
 	id := s.rollBack("ENQUEUED", "RELEASE_PENDING")
 	s.release(id)
-	s.redis.HSet(t.Context(), s.scope.ReservationKey(id), "release_reason", "order_rolled_back")
+	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "release_reason", "order_rolled_back")
 	s.exec(`UPDATE shop.stock SET sold = sold + 1`) // the backup precedes the restock
 	wantOutcomes(t, s.mustApprove(s.task(reconcile.CheckOrderMissing), release), map[approval.Outcome]int{approval.Applied: 1})
 	s.exec(`UPDATE shop.stock SET sold = sold - 1`)

@@ -8,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Version 1 sells one unit, and the shop then replaces its row. Version 2 sells two. One order is archived without a
@@ -42,7 +43,7 @@ func TestAReleaseAfterARollNeedsACertainLayout(t *testing.T) {
 			s.exec(`DELETE FROM shop.orders WHERE reservation_id = $1`, s.ids[c.archived])
 			if c.archived == 0 { // a closed version misses only the orders of undecided reservations, as after a failover
 				s.scope = old
-				s.redis.HSet(t.Context(), old.ReservationKey(s.ids[0]), "status", "ENQUEUED")
+				s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(old, s.ids[0]), "status", "ENQUEUED")
 			}
 
 			task := s.task(reconcile.CheckOrderMissing)

@@ -57,7 +57,7 @@ func (s *shop) markImported() {
 
 func (s *shop) wantCurrent(want string) {
 	s.t.Helper()
-	if got := s.redis.Get(s.ctx, reservation.CurrentVersionKey(s.activity)).Val(); got != want {
+	if got := s.redis.Get(s.ctx, reservation.DefaultKeyspace.CurrentVersion(s.activity)).Val(); got != want {
 		s.t.Errorf("current_version is %q, want %q", got, want)
 	}
 }
@@ -99,7 +99,7 @@ func TestRetryingBuyersHearBusyUntilTheTruth(t *testing.T) {
 		// Neither new times nor a resume by a tool that knows nothing of rebuilds opens the bucket early.
 		_, err := s.sales.SetTimes(s.ctx, []reservation.VersionID{b[0].VersionID()}, sales.Times{}, "bob", "the same times")
 		s.must(err)
-		s.must(s.redis.HSet(s.ctx, b[0].MetaKey(), "state", "ACTIVE").Err())
+		s.must(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Meta(b[0]), "state", "ACTIVE").Err())
 		s.work(daemon.JobSales)
 		s.Progress = func(rebuild.Progress) { retry() }
 		s.rebuild(rebuild.Rebuilt)
@@ -192,8 +192,8 @@ func TestTheDaemonCompletesWhatOtherToolsHaveChanged(t *testing.T) {
 	s.exec(`UPDATE shop.stock SET total = 4 WHERE sku_id = 'blocked'`)
 	s.lose(b...)
 	s.rebuild(rebuild.Blocked, rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Rebuilt)
-	s.must(s.redis.HSet(s.ctx, b[0].MetaKey(), "state", "ACTIVE").Err())
-	s.must(s.redis.HSet(s.ctx, b[1].MetaKey(), "state", "CLOSED").Err())
+	s.must(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Meta(b[0]), "state", "ACTIVE").Err())
+	s.must(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Meta(b[1]), "state", "CLOSED").Err())
 	s.must(s.Postgres.Registry.PauseScopes(s.ctx, b[2:3], pgstore.PauseOfSKU, "an older command", "wrong price"))
 	s.wantText(s.nextStep(), "scope resume --activity "+s.activity+" --sku resumed")
 	s.wantText(s.nextStep(), "scope close --activity "+s.activity+" --sku closed")
@@ -225,7 +225,7 @@ func TestTheResumeRestoresTheNewestOpenedVersion(t *testing.T) {
 		if want == "" {
 			s.wantText(err, "Set that key")
 			s.wantAnswer(s.buyer(old[0]), busy)
-			s.must(s.redis.Set(s.ctx, reservation.CurrentVersionKey(s.activity), 1, time.Hour).Err())
+			s.must(s.redis.Set(s.ctx, reservation.DefaultKeyspace.CurrentVersion(s.activity), 1, time.Hour).Err())
 			err = s.sales.Change(s.ctx, old, lua.StateActive, "alice", "as advised")
 			s.wantCurrent("1")
 		}
@@ -241,7 +241,7 @@ func TestAVersionKeyThatSurvivedIsRaisedOnlyByALaterVersionsResume(t *testing.T)
 	onSale, next, abandoned := s.create("sku", 1), s.createVersion("sku", 2, 1), s.createVersion("other", 2, 1)
 	s.markImported()
 	s.lose(slices.Concat(onSale, next, abandoned)...)
-	s.must(s.redis.Set(s.ctx, reservation.CurrentVersionKey(s.activity), 1, time.Hour).Err())
+	s.must(s.redis.Set(s.ctx, reservation.DefaultKeyspace.CurrentVersion(s.activity), 1, time.Hour).Err())
 	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Rebuilt)
 	s.must(s.sales.Change(s.ctx, abandoned, lua.StateClosed, "alice", "not needed"))
 	s.must(s.sales.Change(s.ctx, onSale, lua.StateActive, "alice", "as advised"))
@@ -255,7 +255,7 @@ func TestTheResumeDoesNotBringBackAVersionThatAnUnregisteredOneHasReplaced(t *te
 	s := newShop(t)
 	b := s.create("sku", 1)
 	s.markImported()
-	s.must(s.redis.Set(s.ctx, reservation.CurrentVersionKey(s.activity), 2, time.Hour).Err())
+	s.must(s.redis.Set(s.ctx, reservation.DefaultKeyspace.CurrentVersion(s.activity), 2, time.Hour).Err())
 	s.work(daemon.JobSales)
 	s.lose(b...)
 	s.work(daemon.JobSales)
@@ -271,7 +271,7 @@ func TestTheStatusReportsALostVersionKeyOfAnImportedSale(t *testing.T) {
 	s := newShop(t)
 	s.create("sku", 2)
 	s.markImported()
-	key := reservation.CurrentVersionKey(s.activity)
+	key := reservation.DefaultKeyspace.CurrentVersion(s.activity)
 	for _, c := range []struct {
 		name           string
 		exists, advice bool
@@ -308,7 +308,7 @@ func TestTheDaemonCompletesASaleHoweverItWasPausedAndResumed(t *testing.T) {
 			s.lose(b...)
 			s.rebuild(rebuild.Blocked)
 			s.wantAnswer(s.buyer(b[0]), busy)
-			s.must(s.redis.HSet(s.ctx, b[0].MetaKey(), resume...).Err())
+			s.must(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Meta(b[0]), resume...).Err())
 			s.work(daemon.JobSales)
 			s.wantAnswer(s.buyer(b[0]), queued)
 			s.wantCurrent("1")

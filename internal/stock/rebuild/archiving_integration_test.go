@@ -17,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stock/rebuild"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // afterOrderReads is a tracer that calls itself after each statement that has read the order view.
@@ -131,14 +132,14 @@ func TestAnOrderThatIsArchivedDuringARebuildLeavesNoReservationWithoutAUnit(t *t
 		scope := s.create(fmt.Sprint("sku", reading), 1)[0]
 		cancelled := s.sell(scope, 1)[0]
 		s.cancel(cancelled)
-		s.must(s.redis.Del(s.ctx, scope.StockKey(), scope.RequestKey(cancelled.RequestID)).Err()) // no other key names the reservation
+		s.must(s.redis.Del(s.ctx, reservation.DefaultKeyspace.Stock(scope), reservation.DefaultKeyspace.Request(scope, cancelled.RequestID)).Err()) // no other key names the reservation
 
 		s.exec(`ALTER SEQUENCE shop.readings RESTART`)
 		s.interleave("", fmt.Sprintf(`DELETE FROM shop.orders WHERE (SELECT nextval('shop.readings')) = %d`, reading))
 		s.DiscardKeys = true
 		s.rebuild(rebuild.Rebuilt)
 
-		reservations := s.redis.Exists(s.ctx, scope.ReservationKey(cancelled.ID)).Val()
+		reservations := s.redis.Exists(s.ctx, reservation.DefaultKeyspace.Reservation(scope, cancelled.ID)).Val()
 		s.wantStock(fmt.Sprintf("ACTIVE %d/10", 10-reservations), scope)
 	}
 }

@@ -50,7 +50,10 @@ func TestABucketIsDrainedOnlyWhenNoOrderCanFollow(t *testing.T) {
 		}, worker.Group{}, false},
 		{"open-and-lost", func(b reservation.Scope) { s.lose(b) }, worker.Group{}, false},
 		{"may-be-resent", func(b reservation.Scope) { queue(b); s.close(b) }, worker.Group{}, false},
-		{"close-lost-in-redis", func(b reservation.Scope) { s.close(b); s.redis.HSet(s.ctx, b.MetaKey(), "state", "ACTIVE") }, worker.Group{}, false},
+		{"close-lost-in-redis", func(b reservation.Scope) {
+			s.close(b)
+			s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Meta(b), "state", "ACTIVE")
+		}, worker.Group{}, false},
 		{"message-queued", closeAndLose, worker.Group{Lag: 1, OldestMS: now.Add(-3 * time.Hour).UnixMilli()}, false},
 		{"message-sent-late", closeAndLose, worker.Group{Lag: 1, OldestMS: now.Add(-90 * time.Minute).UnixMilli()}, false},
 		{"broker-down", closeAndLose, worker.Group{Unread: "broker_missing"}, false},
@@ -83,7 +86,7 @@ func TestABucketThatComesBackIsNoLongerDrained(t *testing.T) {
 		return s.drained(b)
 	})
 	s.wantRows(1, `seckill.scope WHERE updated_at < quiet_since`) // it stays the time of the close
-	s.must(s.redis.HSet(s.ctx, b.MetaKey(), "state", "ACTIVE").Err())
+	s.must(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Meta(b), "state", "ACTIVE").Err())
 	s.must(s.NoteDrained(s.ctx, ""))
 	s.wantRows(0, `seckill.scope WHERE quiet_since IS NOT NULL OR drained_at IS NOT NULL`)
 }

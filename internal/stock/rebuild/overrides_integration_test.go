@@ -25,7 +25,7 @@ func TestDiscardingTheSurvivingKeysAllowsARebuild(t *testing.T) {
 	s.transfer(b[0], b[1], 2)
 	winner, neighbour, unsent := s.sell(b[0], 3)[0], s.sell(b[1], 1)[0], s.buyer(b[0])
 	unsent.Reserve(t, s.scripts, time.Hour)
-	for _, evicted := range [][]string{{b[0].StockKey()}, {b[0].MetaKey()}, {b[0].MetaKey(), b[0].StockKey()}} {
+	for _, evicted := range [][]string{{reservation.DefaultKeyspace.Stock(b[0])}, {reservation.DefaultKeyspace.Meta(b[0])}, {reservation.DefaultKeyspace.Meta(b[0]), reservation.DefaultKeyspace.Stock(b[0])}} {
 		s.redis.Del(s.ctx, evicted...)
 		s.DiscardKeys = false
 		s.wantText(s.rebuild(rebuild.Refused).Versions[0].Detail, "--activity "+s.activity+` --reason "why" --discard-keys`)
@@ -72,14 +72,14 @@ func TestDiscardingKeysOnEveryServer(t *testing.T) {
 			sold, unsent := s.sell(b[0], 2), s.buyer(b[0])
 			s.cancel(sold[1])
 			unsent.Reserve(t, s.scripts, time.Hour)
-			keys := map[string][]string{"indexes": {b[0].IndexKey(reservation.SendPending), b[0].IndexKey(reservation.ReservationExpiry)}}
+			keys := map[string][]string{"indexes": {reservation.DefaultKeyspace.Index(b[0], reservation.SendPending), reservation.DefaultKeyspace.Index(b[0], reservation.ReservationExpiry)}}
 			for _, p := range append(sold, unsent) {
-				keys["request"] = append(keys["request"], b[0].RequestKey(p.RequestID))
+				keys["request"] = append(keys["request"], reservation.DefaultKeyspace.Request(b[0], p.RequestID))
 				if p != unsent || !slices.Contains(evicted, "request") { // nothing else would name its user
-					keys["hash"] = append(keys["hash"], b[0].ReservationKey(p.ID))
+					keys["hash"] = append(keys["hash"], reservation.DefaultKeyspace.Reservation(b[0], p.ID))
 				}
 			}
-			gone := []string{b[0].StockKey()}
+			gone := []string{reservation.DefaultKeyspace.Stock(b[0])}
 			for _, kind := range evicted {
 				gone = append(gone, keys[kind]...)
 			}
@@ -88,7 +88,7 @@ func TestDiscardingKeysOnEveryServer(t *testing.T) {
 			s.rebuild(rebuild.Rebuilt)
 			s.wantStock("ACTIVE 8/9, ACTIVE 12/12", b...)
 			for _, p := range []saletest.Purchase{sold[1], unsent} {
-				if n := s.redis.Exists(s.ctx, b[0].ReservationKey(p.ID), b[0].UserKey(p.UserID)).Val(); n > 0 {
+				if n := s.redis.Exists(s.ctx, reservation.DefaultKeyspace.Reservation(b[0], p.ID), reservation.DefaultKeyspace.User(b[0], p.UserID)).Val(); n > 0 {
 					t.Errorf("%s, %v evicted: %d keys of %s are left", name, evicted, n, p.UserID)
 				}
 			}
@@ -104,7 +104,7 @@ func TestAdviceKeepsTheOverridesInForce(t *testing.T) {
 	const both = "--discard-keys --ignore-backlog"
 	s := newShop(t)
 	s.Patience = time.Nanosecond
-	s.must(s.redis.Del(s.ctx, s.create("sku", 1)[0].StockKey()).Err())
+	s.must(s.redis.Del(s.ctx, reservation.DefaultKeyspace.Stock(s.create("sku", 1)[0])).Err())
 	s.backlog = func() worker.Group { return worker.Group{Lag: 3, OldestMS: 1} }
 	s.Overrides = rebuild.Overrides{IgnoreBacklog: true}
 	s.wantText(s.rebuild(rebuild.Refused).Versions[0].Detail, both)

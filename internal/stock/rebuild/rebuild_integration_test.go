@@ -130,7 +130,7 @@ func TestAnImportedSaleWaitsForItsShop(t *testing.T) {
 	s.wantStock("PAUSED 8/10", b...)
 	s.wantConsistent()
 
-	s.must(s.redis.HSet(s.ctx, b[0].MetaKey(), "state", "ACTIVE").Err())
+	s.must(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Meta(b[0]), "state", "ACTIVE").Err())
 	_, err := s.sales.FollowOwners(s.ctx, s.activity, "", "test")
 	s.must(err)
 	s.wantRows(1, `seckill.scope WHERE state = 'ACTIVE'`)

@@ -25,20 +25,22 @@ func TestARefusedSKUDoesNotStopTheOthers(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	type buckets = []reservation.Scope
-	evict := func(b buckets) { s.redis.Del(s.ctx, b[0].MetaKey(), b[0].StockKey()) }
+	evict := func(b buckets) {
+		s.redis.Del(s.ctx, reservation.DefaultKeyspace.Meta(b[0]), reservation.DefaultKeyspace.Stock(b[0]))
+	}
 	const partly = "only some of the keys"
 	cases := map[string]struct {
 		says    string
 		prepare func(buckets)
 		damage  func(buckets) // nil: bucket 0 is lost
 	}{
-		"stock":        {says: partly, damage: func(b buckets) { s.redis.Del(s.ctx, b[0].StockKey()) }},
-		"meta":         {says: partly, damage: func(b buckets) { s.redis.Del(s.ctx, b[0].MetaKey()) }},
+		"stock":        {says: partly, damage: func(b buckets) { s.redis.Del(s.ctx, reservation.DefaultKeyspace.Stock(b[0])) }},
+		"meta":         {says: partly, damage: func(b buckets) { s.redis.Del(s.ctx, reservation.DefaultKeyspace.Meta(b[0])) }},
 		"orders":       {says: partly, damage: evict, prepare: func(b buckets) { s.sell(b[0], 1) }},
 		"reservations": {says: partly, damage: evict, prepare: func(b buckets) { s.buyer(b[0]).Reserve(t, s.scripts, time.Hour) }},
 		"markers":      {says: partly, damage: evict, prepare: func(b buckets) { s.transfer(b[0], b[1], 1) }},
 		"held":         {says: "scope unhold", prepare: func(b buckets) { s.must(s.Postgres.Registry.HoldScopes(s.ctx, b[:1], "bob", "looking")) }},
-		"sibling":      {says: "cannot be read", prepare: func(b buckets) { s.redis.HSet(s.ctx, b[1].StockKey(), "available", "many") }},
+		"sibling":      {says: "cannot be read", prepare: func(b buckets) { s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Stock(b[1]), "available", "many") }},
 		"expired": {says: "retention has ended", prepare: func(buckets) {
 			s.exec(`UPDATE seckill.scope SET ends_at = now(), retention_until = now() + interval '59 seconds' WHERE sku_id = 'expired'`)
 		}},

@@ -157,7 +157,7 @@ func (s *shop) work(jobs ...string) {
 // lose deletes all keys of the buckets, and the activity's current version.
 func (s *shop) lose(scopes ...reservation.Scope) {
 	s.t.Helper()
-	keys := []string{reservation.CurrentVersionKey(s.activity)}
+	keys := []string{reservation.DefaultKeyspace.CurrentVersion(s.activity)}
 	for _, scope := range scopes {
 		keys = append(keys, s.redis.Keys(s.ctx, "*{"+scope.Tag()+"}*").Val()...)
 	}

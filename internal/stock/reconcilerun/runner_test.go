@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/stock/reconcilerun"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // started returns a runner over a one-bucket version, and a function that breaks the bucket's invariant.
@@ -38,7 +39,7 @@ func started(t *testing.T) (runner *reconcilerun.Runner, fault func()) {
 		Locks: config.Postgres{URL: login, ConnectTimeout: stacktest.Patience},
 	}
 	return runner, func() {
-		if err := clients.Reading.HIncrBy(t.Context(), scope.StockKey(), "available", 3).Err(); err != nil {
+		if err := clients.Reading.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(scope), "available", 3).Err(); err != nil {
 			t.Fatal(err)
 		}
 	}

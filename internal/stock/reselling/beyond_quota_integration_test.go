@@ -63,7 +63,7 @@ func TestCoveredLatePaymentsAreOnlyANotice(t *testing.T) {
 			s.payBeyondQuota(3)
 			if c.closed {
 				s.sql(`UPDATE seckill.scope SET state = 'CLOSED'`)
-				s.do("hset", s.scope.MetaKey(), "state", "CLOSED")
+				s.do("hset", reservation.DefaultKeyspace.Meta(s.scope), "state", "CLOSED")
 			}
 			s.must(s.twice().Err)
 			s.sql(`UPDATE seckill.order_without_unit SET noted_at = noted_at - interval '2 minutes'`)

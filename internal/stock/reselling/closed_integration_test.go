@@ -103,13 +103,13 @@ func TestALostOrderInAClosedVersionIsDriftAtOnce(t *testing.T) {
 	s.close(s.scope)
 	s.cancel("bob")
 	s.pay("ann")
-	s.do("hdel", s.scope.RequestKey("ann"), "ann") // now nothing shows that its unit was returned
+	s.do("hdel", reservation.DefaultKeyspace.Request(s.scope, "ann"), "ann") // now nothing shows that its unit was returned
 	s.equal("the verdict", s.routineRepair().Verdict, reconcile.VerdictDrift)
 }
 
 func TestNoOrderWaitsInAnAbandonedBucket(t *testing.T) {
 	s := resold(t)
-	s.do("del", s.scope.MetaKey(), s.scope.StockKey())
+	s.do("del", reservation.DefaultKeyspace.Meta(s.scope), reservation.DefaultKeyspace.Stock(s.scope))
 	s.close(s.scope)
 	s.cancel("bob")
 	s.pay("ann")

@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAWithheldUnitIsTakenWhenItComesFree(t *testing.T) {
@@ -33,7 +34,7 @@ func TestAFailoverDoesNotPutAWithheldUnitOnSale(t *testing.T) {
 	promote := s.replica("ann")
 	s.want(s.twice(), "returned=1", 0)
 	promote()
-	s.do("del", s.scope.TransferKey(s.text(`SELECT supply_id FROM seckill.stock_supply`)))
+	s.do("del", reservation.DefaultKeyspace.Transfer(s.scope, s.text(`SELECT supply_id FROM seckill.stock_supply`)))
 	s.want(s.twice(), "returned=1", 0)
 	_, err := s.services().Allocator.As("test").Filler().Worker.Pass(t.Context())
 	s.must(err)

@@ -8,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestUnitsThatBuyersHoldAreTakenOutWhenTheShopRefusesThem(t *testing.T) {
@@ -60,7 +61,7 @@ func TestAVersionIsStillReconciledOnceABucketIsAbandoned(t *testing.T) {
 	buyers := s.sell(3)
 	s.buy(s.bucket(1), "joe")
 	s.cancel(buyers[0])
-	s.do("del", s.scope.StockKey(), s.scope.MetaKey())
+	s.do("del", reservation.DefaultKeyspace.Stock(s.scope), reservation.DefaultKeyspace.Meta(s.scope))
 	s.sql(`UPDATE seckill.scope SET state = 'CLOSED' WHERE bucket_id = 0`)
 	found := func() []string { return findings(s.compare(reconcile.Options{})) }
 	s.sql(`UPDATE shop.stock SET total = 5`) // 3 are sold, and the other bucket offers 2

@@ -17,7 +17,8 @@ func (s *sweep) read(ctx context.Context, v *version, holders []reservation.Memb
 	written := s.timeWriting()
 	defer written()
 	counter := s.allocator.Counter()
-	counter.Stocks, counter.Tries = sparingSettled{s.redis, s.stillSettled}, 2
+	counter.Stocks = sparingSettled{s.redis, s.stillSettled}
+	counter.Tries = 2
 
 	var r allocator.Reading
 	err := s.readAlone(ctx, v, func() (err error) {
@@ -73,8 +74,10 @@ func (s *sweep) obstacleIn(v *version, scope reservation.Scope, r *allocator.Rea
 	if r == nil {
 		return s.obstacleUnread(scope.VersionID())
 	}
+
 	unread := isUnread(scope, r)
 	unbooked := r.HasRow && r.Difference() != r.Corrections.Difference
+
 	switch {
 	case r.LacksRow && !v.ended: // after the end, a shop may delete or reset the row
 		return obstacle{reason: ReasonNoStockRow}

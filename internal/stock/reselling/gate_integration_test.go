@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestNoUnitIsAddedToAStockThatSomebodyHasRaised(t *testing.T) {
@@ -16,9 +17,9 @@ func TestNoUnitIsAddedToAStockThatSomebodyHasRaised(t *testing.T) {
 	buyers := s.sell(3)
 	s.buy(s.bucket(1), "joe")
 	s.cancel(buyers[0], "joe")
-	s.do("hset", s.scope.StockKey(), "initial", 4, "available", 1) // the shop's own job
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "initial", 4, "available", 1) // the shop's own job
 	s.want(s.twice(), "returned=1 bucket_short=1", 1)
-	s.do("hset", s.scope.StockKey(), "initial", 3, "available", 0)
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "initial", 3, "available", 0)
 	s.want(s.twice(), "returned=1", 1)
 	s.wantClean()
 }
@@ -26,8 +27,8 @@ func TestNoUnitIsAddedToAStockThatSomebodyHasRaised(t *testing.T) {
 func TestAnOrderThatWaitsForAnOperatorDoesNotStopReselling(t *testing.T) {
 	s := newSelling(t, 2)
 	buyers := s.sell(2)
-	s.do("hset", s.scope.ReservationKey(buyers[0]), "status", "RELEASED")
-	s.do("hset", s.scope.StockKey(), "available", 1, "reserved", 1)
+	s.do("hset", reservation.DefaultKeyspace.Reservation(s.scope, buyers[0]), "status", "RELEASED")
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "available", 1, "reserved", 1)
 	s.cancel(buyers[1])
 	s.want(s.twice(), "bucket_short=1", 1)
 	s.must(s.postgres.ReportTasks(t.Context(), s.repair().Tasks(nil)))
@@ -37,7 +38,7 @@ func TestAnOrderThatWaitsForAnOperatorDoesNotStopReselling(t *testing.T) {
 func TestAnUnreadableBucketStopsResellingInItsVersion(t *testing.T) {
 	s := newSelling(t, 1, 1)
 	s.cancel(s.sell(1)...)
-	s.do("del", s.bucket(1).StockKey())
+	s.do("del", reservation.DefaultKeyspace.Stock(s.bucket(1)))
 	s.want(s.twice(), "bucket_unreadable=1", 0)
 	s.sql(`UPDATE seckill.scope SET state = 'CLOSED' WHERE bucket_id = 1`)
 	s.want(s.twice(), "returned=1", 1)

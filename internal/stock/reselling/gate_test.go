@@ -27,7 +27,7 @@ func (s *sale) add(units int64, bucket *int64) {
 
 func (s *sale) closeBucket(n int64) {
 	s.t.Helper()
-	s.do("hset", s.bucket(n).MetaKey(), "state", "CLOSED")
+	s.do("hset", reservation.DefaultKeyspace.Meta(s.bucket(n)), "state", "CLOSED")
 	s.sql(`UPDATE seckill.scope SET state = 'CLOSED' WHERE bucket_id = $1`, n)
 }
 
@@ -123,8 +123,8 @@ func TestNoUnitIsAddedToABucketThatIsShort(t *testing.T) {
 	s.want(s.twice(), "returned=1", 0)
 
 	s.cancel(buyers[0], "joe")
-	s.do("hset", s.scope.StockKey(), "available", 1, "reserved", 1) // the shop's own job
-	s.sql(`UPDATE shop.stock SET sold = sold - 1`)                  // and the refunded unit is back
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "available", 1, "reserved", 1) // the shop's own job
+	s.sql(`UPDATE shop.stock SET sold = sold - 1`)                                          // and the refunded unit is back
 	s.want(s.twice(), "returned=1 bucket_short=1", 1)
 	s.equal("supplies", s.adjustments(), "withheld -1")
 	s.sql(`DROP VIEW seckill.stock_evidence`)
@@ -243,8 +243,8 @@ func TestNoBuyerOvertakesAWaitingOrder(t *testing.T) {
 func (s *sale) evict(names ...string) {
 	s.t.Helper()
 	for _, name := range names {
-		s.do("del", s.scope.ReservationKey(name), s.scope.UserKey(name))
-		s.do("hdel", s.scope.RequestKey(name), name)
+		s.do("del", reservation.DefaultKeyspace.Reservation(s.scope, name), reservation.DefaultKeyspace.User(s.scope, name))
+		s.do("hdel", reservation.DefaultKeyspace.Request(s.scope, name), name)
 	}
 }
 
@@ -270,7 +270,7 @@ func TestARestoreTakesOnlyTheUnitsThatTheCountLacks(t *testing.T) {
 	t.Run("evicted, and one lost in a failover", func(t *testing.T) {
 		s := newSelling(t, 8)
 		s.evict(s.sell(5)...)
-		s.do("hset", s.scope.StockKey(), "available", 4, "reserved", 4)
+		s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "available", 4, "reserved", 4)
 		s.restoreAll()
 		s.equal("available", s.available(), int64(3))
 		s.wantClean()
@@ -293,8 +293,8 @@ func TestARestoreTakesOnlyTheUnitsThatTheCountLacks(t *testing.T) {
 		s := newSelling(t, 3)
 		s.evict(s.sell(1)...)
 		s.queue(s.scope, "eve")
-		s.do("zrem", s.scope.IndexKey(reservation.ReservationExpiry), "eve")
-		s.do("hset", s.scope.StockKey(), "available", 2, "reserved", 1)
+		s.do("zrem", reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), "eve")
+		s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "available", 2, "reserved", 1)
 		s.restoreAll()
 		s.equal("available", s.available(), int64(1))
 		s.wantClean()

@@ -30,8 +30,8 @@ func TestAReturnedOrAddedUnitGoesToTheOrderThatLacksOne(t *testing.T) {
 	})
 	t.Run("returned while a roll waits for that", func(t *testing.T) {
 		s := paidLate(t)
-		s.do("zremrangebyrank", s.scope.IndexKey(reservation.ReservationExpiry), 0, -1)
-		s.do("zremrangebyrank", s.scope.IndexKey(reservation.SendPending), 0, -1)
+		s.do("zremrangebyrank", reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), 0, -1)
+		s.do("zremrangebyrank", reservation.DefaultKeyspace.Index(s.scope, reservation.SendPending), 0, -1)
 		s.sql(`UPDATE seckill.scope SET state = 'PAUSED'; UPDATE seckill.scope_allocation SET successor = 99`)
 		s.cancel("bob")
 		s.twice()

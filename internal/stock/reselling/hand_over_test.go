@@ -55,9 +55,9 @@ func lostInAFailover(t *testing.T) *sale {
 	t.Helper()
 	s := newSale(t, "ann", "bob")
 	for _, name := range []string{"ann", "bob"} {
-		s.do("del", s.scope.ReservationKey(name), s.scope.UserKey(name), s.scope.RequestKey(name))
+		s.do("del", reservation.DefaultKeyspace.Reservation(s.scope, name), reservation.DefaultKeyspace.User(s.scope, name), reservation.DefaultKeyspace.Request(s.scope, name))
 	}
-	s.do("hset", s.scope.StockKey(), "available", 2, "reserved", 0)
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "available", 2, "reserved", 0)
 	s.queue(s.scope, "eve", "joe")
 	return s
 }

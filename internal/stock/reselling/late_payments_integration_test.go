@@ -9,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/stock/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestAfterTheEndOnlyWaitingOrdersGetReturnedUnits(t *testing.T) {
@@ -119,7 +120,7 @@ func TestALatePaymentHidesNoOtherDifference(t *testing.T) {
 	s.cancel("bob")
 	s.pay("ann")
 	s.sweep()
-	s.do("hset", s.scope.StockKey(), "available", 1, "reserved", 3)
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "available", 1, "reserved", 3)
 	tasks := s.compare(reconcile.Options{AwaitLatePayments: true}).Tasks(nil)
 	s.equal("the task", tasks[0].Cause, "held_units_for_sale")
 }
@@ -143,7 +144,7 @@ func TestAfterTheEndAClearedStockRowKeepsNoOrderWaiting(t *testing.T) {
 				s := resold(t)
 				s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ` + change)
 				if stop == "closed" {
-					s.do("hset", s.scope.MetaKey(), "state", "CLOSED")
+					s.do("hset", reservation.DefaultKeyspace.Meta(s.scope), "state", "CLOSED")
 				}
 
 				s.cancel("bob", "eve")

@@ -104,14 +104,14 @@ func TestAnInterruptedHandOverLeavesNoUnitAvailable(t *testing.T) {
 
 func TestAFailoverAfterAHandOverLeavesNoUnitAvailable(t *testing.T) {
 	s := interruptedHandOver(t, false)
-	result := s.keys.HGet(t.Context(), s.scope.RequestKey("ann"), "ann").Val()
+	result := s.keys.HGet(t.Context(), reservation.DefaultKeyspace.Request(s.scope, "ann"), "ann").Val()
 	s.finishTransfers(s.keeper())
 	s.cancel("ann")
 
-	marker := s.scope.TransferKey(s.text(`SELECT transfer_id FROM seckill.bucket_transfer`))
-	s.do("del", marker, s.scope.ReservationKey("ann"), s.scope.UserKey("ann"))
-	s.do("hset", s.scope.StockKey(), "initial", 1, "reserved", 1)
-	s.do("hset", s.scope.RequestKey("ann"), "ann", result)
+	marker := reservation.DefaultKeyspace.Transfer(s.scope, s.text(`SELECT transfer_id FROM seckill.bucket_transfer`))
+	s.do("del", marker, reservation.DefaultKeyspace.Reservation(s.scope, "ann"), reservation.DefaultKeyspace.User(s.scope, "ann"))
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "initial", 1, "reserved", 1)
+	s.do("hset", reservation.DefaultKeyspace.Request(s.scope, "ann"), "ann", result)
 
 	s.finishTransfers(s.keeper())
 	s.equal("ann", s.status(s.scope, "ann"), "ORDER_CREATED")

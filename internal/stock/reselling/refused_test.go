@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func (s *sale) audited() int {
@@ -17,7 +18,7 @@ func TestARefusalIsATaskAndNoAuditEntry(t *testing.T) {
 	s := newSale(t, "ann")
 	s.cancel("ann")
 	restore := s.replica("ann")
-	s.do("copy", s.scope.StockKey(), s.scope.UserKey("ann"), "replace") // a hash, where a string belongs
+	s.do("copy", reservation.DefaultKeyspace.Stock(s.scope), reservation.DefaultKeyspace.User(s.scope, "ann"), "replace") // a hash, where a string belongs
 	s.want(s.twice(), "redis_refused=1", 0)
 	other := s.scope.VersionID()
 	other.Version++
@@ -29,7 +30,7 @@ func TestARefusalIsATaskAndNoAuditEntry(t *testing.T) {
 	s.equal("tasks", len(tasks), 1)
 	s.equal("the task", []string{tasks[0].Kind, tasks[0].Cause, tasks[0].Sample[0]}, []string{"returns_waiting", "redis_refused", "ann"})
 	restore()
-	s.do("hset", s.scope.StockKey(), "initial", 0)
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "initial", 0)
 	s.want(s.twice(), "redis_refused=1", 0)
 	s.equal("entries while it is refused", s.audited(), 0)
 

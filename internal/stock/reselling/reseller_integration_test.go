@@ -16,7 +16,7 @@ import (
 
 func TestAUnitIsReturnedOnceAndSoldAgain(t *testing.T) {
 	s := newSale(t, "ann", "bob")
-	notices := s.keys.Subscribe(t.Context(), s.scope.EventsChannel())
+	notices := s.keys.Subscribe(t.Context(), reservation.DefaultKeyspace.Events(s.scope))
 	defer notices.Close()
 	_, err := notices.Receive(t.Context())
 	s.must(err)
@@ -42,7 +42,7 @@ func TestTheGraceStartsAgain(t *testing.T) {
 	for what, interrupt := range map[string]func(){
 		"active in one pass": func() { s.pay("ann"); s.want(s.sweep(), "", 0); s.cancel("ann") },
 		"a restart":          func() { s.job = s.reseller() },
-		"a new hash":         func() { s.do("hincrby", s.scope.ReservationKey("ann"), "updated_at_ms", 1) },
+		"a new hash":         func() { s.do("hincrby", reservation.DefaultKeyspace.Reservation(s.scope, "ann"), "updated_at_ms", 1) },
 		"a failed pass": func() {
 			s.sql(`REVOKE SELECT ON seckill.stock_evidence FROM seckill_daemon`)
 			s.equal("it failed", s.sweep().Err != nil, true)
@@ -80,7 +80,9 @@ func TestWhatKeepsAUnit(t *testing.T) {
 	sql := func(statement string) func() { return func() { s.sql(statement) } }
 	set := func(key, field string, value any) func() { return func() { s.do("hset", key, field, value) } }
 	view := func(lines string) func() { return func() { s.view("activity_version", lines) } }
-	hash, stock, meta := s.scope.ReservationKey("ann"), s.scope.StockKey(), s.scope.MetaKey()
+	hash := reservation.DefaultKeyspace.Reservation(s.scope, "ann")
+	stock := reservation.DefaultKeyspace.Stock(s.scope)
+	meta := reservation.DefaultKeyspace.Meta(s.scope)
 	for _, c := range []struct {
 		name, want string
 		do, undo   func()
@@ -129,7 +131,7 @@ func TestWhatKeepsAUnit(t *testing.T) {
 func TestALostHashIsRestoredAndThenReturned(t *testing.T) {
 	s := newSale(t, "ann")
 	s.cancel("ann")
-	s.do("del", s.scope.ReservationKey("ann"))
+	s.do("del", reservation.DefaultKeyspace.Reservation(s.scope, "ann"))
 	s.want(s.twice(), "", 0)
 	s.repair()
 	s.job.Age(time.Minute)
@@ -150,8 +152,8 @@ func TestNothingIsReturnedWithoutAnAuditEntry(t *testing.T) {
 func TestAReturnKeepsTheAccountOfReleases(t *testing.T) {
 	s := newSale(t, "ann")
 	s.must(s.services().Guard.MayMoveStock(t.Context(), []reservation.Scope{s.scope}))
-	s.do("hset", s.scope.ReservationKey("ann"), "released_at_ms", 1) // released, and then restored by an operator
-	s.do("hset", s.scope.StockKey(), "released_total", 1)
+	s.do("hset", reservation.DefaultKeyspace.Reservation(s.scope, "ann"), "released_at_ms", 1) // released, and then restored by an operator
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "released_total", 1)
 	s.cancel("ann")
 	s.want(s.twice(), "returned=1", 1)
 	account, err := s.redis.AccountForReleases(t.Context(), s.scope, nil)
@@ -181,7 +183,7 @@ func TestReconciliationReturnsOnlyWhatWasApproved(t *testing.T) {
 
 func TestACrashedConsumerDoesNotDelayAReturn(t *testing.T) {
 	s := newSale(t, "ann")
-	s.do("hset", s.scope.ReservationKey("ann"), "status", "ENQUEUED")
+	s.do("hset", reservation.DefaultKeyspace.Reservation(s.scope, "ann"), "status", "ENQUEUED")
 	s.cancel("ann")
 	s.want(s.look(), "status_lags=1", 0)
 	s.want(s.twice(), "returned=1", 1)

@@ -77,7 +77,7 @@ func (s *sale) around(_ context.Context, cmds []redis.Cmder, send func() error) 
 	if s.beforeHashes != nil && strings.Contains(cmds[0].String(), ":resv:") {
 		s.beforeHashes()
 	}
-	if args := cmds[0].Args(); s.beforeBooks != nil && args[len(args)-1] == s.scope.StockKey() {
+	if args := cmds[0].Args(); s.beforeBooks != nil && args[len(args)-1] == reservation.DefaultKeyspace.Stock(s.scope) {
 		s.beforeBooks()
 	}
 
@@ -246,7 +246,7 @@ func (s *sale) tasks() []pgstore.Task {
 // replica copies a buyer's keys and the stock. promote puts them back, as a failover would.
 func (s *sale) replica(name string) (promote func()) {
 	dumps := map[string]string{}
-	for _, key := range []string{s.scope.StockKey(), s.scope.ReservationKey(name), s.scope.UserKey(name), s.scope.RequestKey(name)} {
+	for _, key := range []string{reservation.DefaultKeyspace.Stock(s.scope), reservation.DefaultKeyspace.Reservation(s.scope, name), reservation.DefaultKeyspace.User(s.scope, name), reservation.DefaultKeyspace.Request(s.scope, name)} {
 		dumps[key] = s.keys.Dump(s.t.Context(), key).Val()
 	}
 	return func() {

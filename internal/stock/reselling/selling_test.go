@@ -98,7 +98,7 @@ func (s *sale) availableIn(scopes ...reservation.Scope) (units []int64) {
 }
 
 func (s *sale) status(scope reservation.Scope, name string) string {
-	return s.keys.HGet(s.t.Context(), scope.ReservationKey(name), "status").Val()
+	return s.keys.HGet(s.t.Context(), reservation.DefaultKeyspace.Reservation(scope, name), "status").Val()
 }
 
 // text is the one value of a query.

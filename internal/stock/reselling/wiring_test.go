@@ -28,7 +28,7 @@ func TestAWaitingOrderComesFirstWhoeverFreesTheUnit(t *testing.T) {
 		free  func(*sale, *daemon.Daemon) error
 	}{
 		"job": {"reconciler", func(s *sale, d *daemon.Daemon) error {
-			s.do("zadd", s.bucket(1).IndexKey(reservation.ReservationExpiry), 1, "eve")
+			s.do("zadd", reservation.DefaultKeyspace.Index(s.bucket(1), reservation.ReservationExpiry), 1, "eve")
 			_, err := d.Step(s.t.Context(), daemon.JobFencer)
 			return err
 		}},
@@ -40,7 +40,7 @@ func TestAWaitingOrderComesFirstWhoeverFreesTheUnit(t *testing.T) {
 			return err
 		}},
 		"approval": {"alice", func(s *sale, d *daemon.Daemon) error {
-			s.do("hset", s.bucket(1).ReservationKey("eve"), "status", "ORDER_CREATED", "order_id", "lost")
+			s.do("hset", reservation.DefaultKeyspace.Reservation(s.bucket(1), "eve"), "status", "ORDER_CREATED", "order_id", "lost")
 			s.must(d.Postgres.ReportTasks(s.t.Context(), []reservation.TaskReport{
 				{Kind: reconcile.CheckOrderCreatedWithoutOrder, Scope: s.bucket(1).Tag(), Count: 1},
 			}))

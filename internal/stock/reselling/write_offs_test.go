@@ -7,6 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const writeOffTask = "returns_waiting offers_too_many"
@@ -140,7 +141,7 @@ func TestNothingIsWrittenOffWhileAHolderCannotBeRead(t *testing.T) {
 	s.cancelSome(10)
 	s.pass()
 
-	shipped := s.scope.ReservationKey(s.unpaid[0])
+	shipped := reservation.DefaultKeyspace.Reservation(s.scope, s.unpaid[0])
 	s.ship(1)
 	s.pass()
 	s.job.Age(time.Hour)

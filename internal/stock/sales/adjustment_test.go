@@ -16,6 +16,7 @@ import (
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/migrations"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // newAdjustmentBench is a version on sale with 10 units in each bucket.
@@ -128,9 +129,9 @@ func (b bench) transferJob() {
 // failOver undoes a row's write to Redis.
 func (b bench) failOver(row transfer.Transfer) {
 	b.t.Helper()
-	b.succeeds(b.redis.Del(b.t.Context(), row.Scope().TransferKey(row.ID)).Err())
+	b.succeeds(b.redis.Del(b.t.Context(), reservation.DefaultKeyspace.Transfer(row.Scope(), row.ID)).Err())
 	for _, field := range []string{"initial", "available"} {
-		b.succeeds(b.redis.HIncrBy(b.t.Context(), row.Scope().StockKey(), field, -row.Units()).Err())
+		b.succeeds(b.redis.HIncrBy(b.t.Context(), reservation.DefaultKeyspace.Stock(row.Scope()), field, -row.Units()).Err())
 	}
 }
 

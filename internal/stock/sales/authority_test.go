@@ -9,13 +9,14 @@ import (
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestNothingIsCreatedOrRolledOnAnotherServer(t *testing.T) {
 	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	b.create()
-	b.succeeds(b.redis.Set(ctx, b.spec.Scopes()[0].PostgresKey(), "another server", time.Hour).Err())
+	b.succeeds(b.redis.Set(ctx, reservation.DefaultKeyspace.Postgres(b.spec.Scopes()[0]), "another server", time.Hour).Err())
 	statesBefore, _ := b.states()
 
 	next, roll := b.spec, sales.Roll{ActivityID: b.spec.ActivityID}

@@ -47,7 +47,7 @@ func (b bench) loseKeys(spec sales.Spec) map[reservation.Scope]bool {
 	b.t.Helper()
 	lost := map[reservation.Scope]bool{}
 	for _, scope := range spec.Scopes() {
-		b.succeeds(b.redis.Del(b.t.Context(), scope.MetaKey(), scope.StockKey()).Err())
+		b.succeeds(b.redis.Del(b.t.Context(), reservation.DefaultKeyspace.Meta(scope), reservation.DefaultKeyspace.Stock(scope)).Err())
 		lost[scope] = true
 	}
 	return lost

@@ -66,8 +66,8 @@ func TestOneStoppedSKUBlocksNoOther(t *testing.T) {
 	b := newCampaign(t, "closed", "lost", "open", "reopened", "rolling")
 	_, err := b.CloseBuckets(t.Context(), b.choose("closed", "reopened").Scopes(), "olga", "over")
 	b.succeed(err)
-	b.succeed(b.redis.HSet(t.Context(), b.bucketOf("reopened").MetaKey(), "state", "ACTIVE").Err())
-	b.succeed(b.redis.Del(t.Context(), b.bucketOf("lost").MetaKey(), b.bucketOf("lost").StockKey()).Err())
+	b.succeed(b.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(b.bucketOf("reopened")), "state", "ACTIVE").Err())
+	b.succeed(b.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(b.bucketOf("lost")), reservation.DefaultKeyspace.Stock(b.bucketOf("lost"))).Err())
 	_, err = b.owner.Exec(t.Context(), `UPDATE seckill.scope_allocation SET successor = 8 WHERE sku_id = 'rolling'`)
 	b.succeed(err)
 
@@ -94,7 +94,7 @@ func TestTheCurrentVersionIsChosenOnlyIfItIsClear(t *testing.T) {
 	b := newCampaign(t, "phone")
 	b.spec.Version = 8
 	b.create()
-	key := reservation.CurrentVersionKey(b.spec.ActivityID)
+	key := reservation.DefaultKeyspace.CurrentVersion(b.spec.ActivityID)
 	for inRedis, want := range map[string]int64{"8": 8, "": 8, "7": 0, "9": 0} { // lost; set back by a failover; not registered
 		if b.succeed(b.redis.Del(t.Context(), key).Err()); inRedis != "" {
 			b.succeed(b.redis.Set(t.Context(), key, inRedis, time.Hour).Err())
@@ -118,7 +118,7 @@ func TestEachSaleGetsLongerByTheSameTimeOrNoneDoes(t *testing.T) {
 	}
 	ends := func() (all []time.Duration) {
 		for _, s := range b.choose().Sales {
-			if inRedis, _ := b.redis.HGet(t.Context(), s.Scope(0).MetaKey(), "ends_at_ms").Int64(); inRedis != s.EndsAt.UnixMilli() {
+			if inRedis, _ := b.redis.HGet(t.Context(), reservation.DefaultKeyspace.Meta(s.Scope(0)), "ends_at_ms").Int64(); inRedis != s.EndsAt.UnixMilli() {
 				t.Errorf("%s ends at %d in Redis, and at %s in the registry", s.SKUID, inRedis, s.EndsAt)
 			}
 			all = append(all, s.EndsAt.Sub(b.spec.StartsAt).Round(time.Hour))

@@ -48,7 +48,7 @@ func (b bench) writeKeys(scope reservation.Scope, k toolKeys) {
 	b.t.Helper()
 	_, err := b.redis.TxPipelined(b.t.Context(), func(pipe redis.Pipeliner) error {
 		for suffix, fields := range map[string]map[string]string{"meta": k.meta, "stock": k.stock} {
-			key := map[string]string{"meta": scope.MetaKey(), "stock": scope.StockKey()}[suffix]
+			key := map[string]string{"meta": reservation.DefaultKeyspace.Meta(scope), "stock": reservation.DefaultKeyspace.Stock(scope)}[suffix]
 			pipe.Del(b.t.Context(), key)
 			if len(fields) > 0 {
 				pipe.HSet(b.t.Context(), key, fields)

@@ -40,7 +40,7 @@ func (b bench) repair(meanwhile ...func()) *reconcile.Report {
 
 func (b bench) writeMeta(fields ...any) {
 	for _, scope := range b.spec.Scopes() {
-		b.succeeds(b.redis.HSet(b.t.Context(), scope.MetaKey(), fields...).Err())
+		b.succeeds(b.redis.HSet(b.t.Context(), reservation.DefaultKeyspace.Meta(scope), fields...).Err())
 	}
 }
 

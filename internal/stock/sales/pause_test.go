@@ -50,7 +50,7 @@ func TestResumingAnActivityUndoesOnlyItsOwnPause(t *testing.T) {
 	whole := func() { b.operate(lua.StatePaused, "bob") }
 	byOlderRelease := func() {
 		for _, scope := range pulled.Scopes() {
-			b.redis.HSet(t.Context(), scope.MetaKey(), "state", "PAUSED")
+			b.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(scope), "state", "PAUSED")
 		}
 		b.succeeds(b.Postgres.Registry.SetScopeState(t.Context(), pulled.Scopes(), reservation.ScopePaused, "ann", "reason of ann"))
 	}
@@ -77,7 +77,7 @@ func TestResumingAnActivityUndoesOnlyItsOwnPause(t *testing.T) {
 		b.wantState(pulled, lua.StateActive)
 	}
 
-	b.redis.HSet(t.Context(), pulled.Scopes()[0].MetaKey(), "state", "PAUSED")
+	b.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(pulled.Scopes()[0]), "state", "PAUSED")
 	whole()
 	if left := b.operate(lua.StateActive, "bob").LeftOut; len(left) != 1 || !strings.Contains(left[0].Why.EN, "no record") {
 		t.Errorf("after a pause of unknown origin it leaves out %v", left)

@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func TestRollEndsOpenAdjustments(t *testing.T) {
@@ -27,7 +28,7 @@ func TestRollEndsOpenAdjustments(t *testing.T) {
 		"own table and a failover": {func(b bench) { b.adoptStock(); b.failOver(b.adjustment(-4).Rows[0]) }, 16},
 		"a lost bucket's is cancelled": {func(b bench) {
 			lost := b.interrupted(b.request(-4), movedInRedis).Scope()
-			b.redis.Del(b.t.Context(), lost.MetaKey(), lost.StockKey())
+			b.redis.Del(b.t.Context(), reservation.DefaultKeyspace.Meta(lost), reservation.DefaultKeyspace.Stock(lost))
 			_, err := b.CloseBuckets(b.t.Context(), b.spec.Scopes()[lost.Bucket:][:1], "ann", "lost")
 			b.succeeds(err)
 		}, 18},

@@ -7,6 +7,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/stockcount"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func (b bench) hold() {
@@ -81,7 +82,7 @@ func TestRollHandsOnNoUnitThatNeverExisted(t *testing.T) {
 	b := newAdjustmentBench(t, 2)
 	b.adoptStock()
 	for _, field := range []string{"initial", "available"} {
-		b.redis.HIncrBy(t.Context(), b.spec.Scopes()[0].StockKey(), field, 50)
+		b.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(b.spec.Scopes()[0]), field, 50)
 	}
 	b.takeUnit()
 	report, err := (&reconcile.Reconciler{Registry: b.Postgres.Registry, Stocks: b.Redis, Orders: b.Postgres}).Run(t.Context(), reconcile.Options{})

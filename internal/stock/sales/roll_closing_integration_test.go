@@ -81,7 +81,7 @@ func TestRollProvesAgainWhatChangedDuringTheProof(t *testing.T) {
 		b.wantStates("PAUSED", "PAUSED", "PAUSED", "PAUSED")
 		proofs = n
 		if n == 1 { // a failover takes the pause back, and a unit is sold
-			b.redis.HSet(t.Context(), b.spec.Scopes()[0].MetaKey(), "state", "ACTIVE")
+			b.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(b.spec.Scopes()[0]), "state", "ACTIVE")
 			b.takeUnit()
 		}
 	})
@@ -112,7 +112,7 @@ func TestRollWaitsOnceForAllProofs(t *testing.T) {
 	looks := 0
 	b.duringProofs(func(int) {
 		<-time.After(wait) // the proof uses up the time
-		b.redis.Do(t.Context(), "zadd", b.spec.Scopes()[0].IndexKey(reservation.ReservationExpiry), 1, "late")
+		b.redis.Do(t.Context(), "zadd", reservation.DefaultKeyspace.Index(b.spec.Scopes()[0], reservation.ReservationExpiry), 1, "late")
 	})
 	_, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID, Wait: wait, Waiting: func(texts.Text) { looks++ }}, "test", "")
 	if !errors.Is(err, sales.ErrUndecided) || looks != 1 {
@@ -132,7 +132,7 @@ func (b bench) takeUnitDuringClose() {
 	}
 	go func() {
 		defer tx.Rollback(ctx)
-		for ctx.Err() == nil && b.redis.HGet(ctx, b.spec.Scopes()[0].MetaKey(), "state").Val() != "CLOSED" {
+		for ctx.Err() == nil && b.redis.HGet(ctx, reservation.DefaultKeyspace.Meta(b.spec.Scopes()[0]), "state").Val() != "CLOSED" {
 			time.Sleep(5 * time.Millisecond)
 		}
 		b.takeUnit()
@@ -149,10 +149,10 @@ func TestClosedCanOnlyBeClosedAgain(t *testing.T) {
 	}
 	scopes := b.spec.Scopes()[:1]
 	for _, back := range []string{"PREPARED", "ACTIVE", "PAUSED"} {
-		b.redis.HSet(t.Context(), scopes[0].MetaKey(), "state", back)
+		b.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(scopes[0]), "state", back)
 		for _, target := range []lua.State{lua.StateActive, lua.StatePaused} {
 			err := b.Change(t.Context(), scopes, target, "test", "")
-			if now := b.redis.HGet(t.Context(), scopes[0].MetaKey(), "state").Val(); !errors.As(err, new(*sales.StateError)) || now != back {
+			if now := b.redis.HGet(t.Context(), reservation.DefaultKeyspace.Meta(scopes[0]), "state").Val(); !errors.As(err, new(*sales.StateError)) || now != back {
 				t.Errorf("from %s to %s: %v, and Redis has %s", back, target, err, now)
 			}
 		}

@@ -83,9 +83,10 @@ func (b bench) markOrdered(p saletest.Purchase) {
 
 // takeUnit sells a unit whatever the state, as the restore of a lost reservation does.
 func (b bench) takeUnit() {
-	ctx, meta := b.t.Context(), b.spec.Scopes()[0].MetaKey()
+	ctx := b.t.Context()
+	meta := reservation.DefaultKeyspace.Meta(b.spec.Scopes()[0])
 	state := b.redis.HGet(ctx, meta, "state").Val()
-	user := "user" + b.redis.HGet(ctx, b.spec.Scopes()[0].StockKey(), "reserved").Val()
+	user := "user" + b.redis.HGet(ctx, reservation.DefaultKeyspace.Stock(b.spec.Scopes()[0]), "reserved").Val()
 	b.redis.HSet(ctx, meta, "state", "ACTIVE")
 	b.reserve(b.spec, user)
 	b.redis.HSet(ctx, meta, "state", state)
@@ -94,7 +95,7 @@ func (b bench) takeUnit() {
 
 // leak reserves units for nobody.
 func (b bench) leak(spec sales.Spec, units int64) {
-	key := spec.Scopes()[0].StockKey()
+	key := reservation.DefaultKeyspace.Stock(spec.Scopes()[0])
 	b.redis.HIncrBy(b.t.Context(), key, "available", -units)
 	b.redis.HIncrBy(b.t.Context(), key, "reserved", units)
 }

@@ -95,8 +95,8 @@ func TestRollGoesOn(t *testing.T) {
 	next := b.spec
 	next.Version = 8
 	lost := next.Scopes()[2]
-	b.redis.Del(t.Context(), lost.MetaKey())
-	b.redis.Del(t.Context(), lost.StockKey())
+	b.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(lost))
+	b.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(lost))
 	b.exec(`UPDATE seckill.scope SET confirmed_at = NULL WHERE activity_id = $1 AND activity_version = 8 AND bucket_id = 2`, b.spec.ActivityID)
 	r.Prepare = false
 	rolled, err := b.Roll(t.Context(), r, "test", "")
@@ -355,8 +355,8 @@ func TestRollWithALostBucket(t *testing.T) {
 				b.exec(`DELETE FROM seckill.reference_version; DROP VIEW seckill.stock_evidence`)
 			}
 			lost := b.spec.Scopes()[1]
-			b.redis.Del(t.Context(), lost.MetaKey())
-			b.redis.Del(t.Context(), lost.StockKey())
+			b.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(lost))
+			b.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(lost))
 			r := sales.Roll{ActivityID: b.spec.ActivityID}
 			if _, err := b.Roll(t.Context(), r, "test", ""); !errors.As(err, new(*sales.ConfigMissingError)) {
 				t.Errorf("with a lost bucket: %v, want ConfigMissingError", err)
@@ -399,7 +399,7 @@ func TestRollGoesOnAfterItsOwnPause(t *testing.T) {
 	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrUndecided) {
 		t.Fatalf("with an undecided reservation: %v, want ErrUndecided", err)
 	}
-	b.redis.Del(t.Context(), lost.MetaKey(), lost.StockKey())
+	b.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(lost), reservation.DefaultKeyspace.Stock(lost))
 	b.consume(purchase(b.spec, "buyer"))
 	b.exec(`UPDATE seckill.scope SET starts_at = now() - interval '2 hours', ends_at = now() - interval '1 hour' WHERE sku_id = $1`, second.SKUID)
 	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.As(err, new(*sales.ConfigMissingError)) || !strings.Contains(err.Error(), "--leave-lost") {
@@ -452,7 +452,7 @@ func TestCreateAll(t *testing.T) {
 		ActivityID: b.spec.ActivityID + "-b", SKUID: "s", Version: 1, Total: 5, Buckets: 1,
 		StartsAt: b.spec.StartsAt, EndsAt: b.spec.EndsAt, Retention: time.Hour,
 	}
-	if err := b.redis.HSet(t.Context(), taken.Scopes()[0].StockKey(), "initial", "5").Err(); err != nil {
+	if err := b.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(taken.Scopes()[0]), "initial", "5").Err(); err != nil {
 		t.Fatal(err)
 	}
 	var done []string
@@ -463,7 +463,7 @@ func TestCreateAll(t *testing.T) {
 	if diff := cmp.Diff([]string{b.spec.SKUID, second.SKUID}, done); diff != "" {
 		t.Error(diff)
 	}
-	if got := b.redis.Exists(t.Context(), reservation.CurrentVersionKey(taken.ActivityID)).Val(); got != 0 || b.current() != "7" {
+	if got := b.redis.Exists(t.Context(), reservation.DefaultKeyspace.CurrentVersion(taken.ActivityID)).Val(); got != 0 || b.current() != "7" {
 		t.Errorf("current versions: of the failed activity %d, of the other %q; want none and 7", got, b.current())
 	}
 }
@@ -520,7 +520,7 @@ func TestAwaitDurability(t *testing.T) {
 	if !ok {
 		t.Fatalf("%T is no cluster", b.redis)
 	}
-	holder, err := cluster.MasterForKey(t.Context(), reservation.CurrentVersionKey(b.spec.ActivityID))
+	holder, err := cluster.MasterForKey(t.Context(), reservation.DefaultKeyspace.CurrentVersion(b.spec.ActivityID))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -530,7 +530,7 @@ func TestAwaitDurability(t *testing.T) {
 			t.Errorf("asked %+v, want %s among them", asked, holder.Options().Addr)
 		}
 	}
-	until := b.redis.PExpireTime(t.Context(), b.spec.Scopes()[0].MetaKey()).Val()
+	until := b.redis.PExpireTime(t.Context(), reservation.DefaultKeyspace.Meta(b.spec.Scopes()[0])).Val()
 	if want := b.spec.EndsAt.Add(b.spec.Retention).UnixMilli(); until.Milliseconds() != want {
 		t.Errorf("meta expires at %d, want %d still", until.Milliseconds(), want)
 	}

@@ -34,7 +34,7 @@ func (b bench) reservedAgo(user string, age time.Duration) {
 	b.reserve(b.spec, user)
 	p := purchase(b.spec, user)
 	for _, field := range []string{"reserved_at_ms", "updated_at_ms"} {
-		b.redis.HIncrBy(b.t.Context(), p.Scope.ReservationKey(p.ID), field, -age.Milliseconds())
+		b.redis.HIncrBy(b.t.Context(), reservation.DefaultKeyspace.Reservation(p.Scope, p.ID), field, -age.Milliseconds())
 	}
 }
 

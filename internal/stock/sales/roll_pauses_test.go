@@ -11,12 +11,13 @@ import (
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // setByShop changes a sale's state as the shop's own tool does, without the registry.
 func (b bench) setByShop(spec sales.Spec, state lua.State) {
 	for _, scope := range spec.Scopes() {
-		b.redis.HSet(b.t.Context(), scope.MetaKey(), "state", string(state))
+		b.redis.HSet(b.t.Context(), reservation.DefaultKeyspace.Meta(scope), "state", string(state))
 	}
 }
 

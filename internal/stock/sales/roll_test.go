@@ -49,7 +49,7 @@ func (b bench) stock(spec sales.Spec, version int64) (total, sold int64) {
 
 func (b bench) current() string {
 	b.t.Helper()
-	return b.redis.Get(b.t.Context(), reservation.CurrentVersionKey(b.spec.ActivityID)).Val()
+	return b.redis.Get(b.t.Context(), reservation.DefaultKeyspace.CurrentVersion(b.spec.ActivityID)).Val()
 }
 
 func (b bench) reserve(spec sales.Spec, user string) lua.ReserveReply {

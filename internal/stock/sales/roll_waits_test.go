@@ -13,6 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // rollWhile rolls, and calls do at each poll of a wait.
@@ -87,7 +88,7 @@ func TestARollWaitsForOldReservationsWhileTheSaleGoesOn(t *testing.T) {
 	old := purchase(b.spec, "old")
 	b.reserve(b.spec, "old")
 	b.reserve(b.spec, "young")
-	b.redis.HIncrBy(t.Context(), old.Scope.ReservationKey(old.ID), "reserved_at_ms", -time.Minute.Milliseconds())
+	b.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Reservation(old.Scope, old.ID), "reserved_at_ms", -time.Minute.Milliseconds())
 
 	b.exec(`INSERT INTO seckill.manual_task (kind, scope, cause, count, sample) VALUES ('dead_letter', $1, 'dead', 1, $2)`, old.Scope.Tag(), []string{old.ID})
 	if _, err := b.roll(); !errors.Is(err, sales.ErrUndecided) || !strings.Contains(err.Error(), "task show") {

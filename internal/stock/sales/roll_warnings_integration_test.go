@@ -71,7 +71,7 @@ func TestARollWarnsOfADeadLetterAndNamesAWayOut(t *testing.T) {
 	b := newAdoptersBench(t)
 	for _, user := range []string{"dead", "slow"} {
 		b.reserve(b.spec, user)
-		b.redis.HIncrBy(t.Context(), b.spec.Scopes()[0].ReservationKey("r-"+user), "reserved_at_ms", -time.Minute.Milliseconds())
+		b.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Reservation(b.spec.Scopes()[0], "r-"+user), "reserved_at_ms", -time.Minute.Milliseconds())
 	}
 
 	got := b.warningsOfRoll(sales.Roll{Wait: time.Nanosecond, Messages: deadLetterOf{id: "r-dead"}}, sales.ErrUndecided)

@@ -31,7 +31,7 @@ func TestCreate(t *testing.T) {
 	if diff := cmp.Diff([]int64{251, 250, 250, 250}, initial); diff != "" {
 		t.Error(diff)
 	}
-	key := reservation.CurrentVersionKey(b.spec.ActivityID)
+	key := reservation.DefaultKeyspace.CurrentVersion(b.spec.ActivityID)
 	if got := b.redis.Get(t.Context(), key).Val(); got != "7" {
 		t.Errorf("current version %q, want 7", got)
 	}
@@ -43,7 +43,7 @@ func TestCreate(t *testing.T) {
 	}
 	expires(key, 30*24*time.Hour)
 	for _, scope := range b.spec.Scopes() {
-		expires(scope.StockKey(), b.spec.Retention)
+		expires(reservation.DefaultKeyspace.Stock(scope), b.spec.Retention)
 	}
 }
 
@@ -53,9 +53,9 @@ func TestCreateCompletesWhatWasBegun(t *testing.T) {
 	scopes := b.spec.Scopes()
 	b.create()
 	// As if the first run had died: bucket 2 is only registered, and bucket 3 is written but not yet opened.
-	b.redis.Del(t.Context(), scopes[2].MetaKey())
-	b.redis.Del(t.Context(), scopes[2].StockKey())
-	b.redis.HSet(t.Context(), scopes[3].MetaKey(), "state", "PREPARED")
+	b.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(scopes[2]))
+	b.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(scopes[2]))
+	b.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(scopes[3]), "state", "PREPARED")
 	if _, err := b.Postgres.Pool().Exec(t.Context(), `UPDATE seckill.scope SET confirmed_at = NULL WHERE activity_id = $1 AND bucket_id = 2`, b.spec.ActivityID); err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestCreateDoesNotResumeWhatIsPaused(t *testing.T) {
 	b.create()
 	b.wantStates("PAUSED", "ACTIVE", "ACTIVE", "ACTIVE")
 	// A failover undid the pause, or even the opening. The registry still says PAUSED.
-	meta := b.spec.Scopes()[0].MetaKey()
+	meta := reservation.DefaultKeyspace.Meta(b.spec.Scopes()[0])
 	for _, state := range []lua.State{lua.StateActive, lua.StatePrepared} {
 		b.redis.HSet(t.Context(), meta, "state", string(state))
 		b.create()
@@ -125,7 +125,7 @@ func TestCurrentVersionNeverGoesBack(t *testing.T) {
 		t.Errorf("current version %q after creating an older one, want 7", got)
 	}
 	// Its expiry does not move back either, when another SKU ends earlier.
-	key := reservation.CurrentVersionKey(b.spec.ActivityID)
+	key := reservation.DefaultKeyspace.CurrentVersion(b.spec.ActivityID)
 	before := b.redis.PExpireTime(t.Context(), key).Val()
 	early := b
 	early.spec = b.second()
@@ -183,7 +183,7 @@ func TestChange(t *testing.T) {
 		t.Error("a closed scope was opened again")
 	}
 	b.wantStates("CLOSED", "PAUSED", "PAUSED", "PAUSED") // all or none
-	b.redis.Del(t.Context(), scopes[3].MetaKey())
+	b.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(scopes[3]))
 	var missing *sales.ConfigMissingError
 	if err := change(lua.StateActive, scopes[3]); !errors.As(err, &missing) {
 		t.Errorf("without meta: %v, want config_missing", err)
@@ -195,7 +195,7 @@ func TestClosingALostBucketRequestsAReconciliation(t *testing.T) {
 	b := newBench(t)
 	b.create()
 	ctx, scopes := t.Context(), b.spec.Scopes()
-	b.redis.Del(ctx, scopes[1].MetaKey())
+	b.redis.Del(ctx, reservation.DefaultKeyspace.Meta(scopes[1]))
 	b.exec(`INSERT INTO seckill.job (name) VALUES ('reconcile-quick')`)
 	err := b.Postgres.ReportTasks(ctx, []reservation.TaskReport{{Kind: reservation.TaskConfigMissing, Scope: scopes[1].Tag(), Count: 1}})
 	if err != nil {
@@ -218,8 +218,8 @@ func TestCloseOfWhatIsLost(t *testing.T) {
 	b := newBench(t)
 	b.create()
 	scopes := b.spec.Scopes()
-	b.redis.Del(t.Context(), scopes[1].MetaKey())
-	b.redis.Del(t.Context(), scopes[2].StockKey())
+	b.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(scopes[1]))
+	b.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(scopes[2]))
 	var missing *sales.ConfigMissingError
 	if err := b.Change(t.Context(), scopes, lua.StateClosed, "test", ""); !errors.As(err, &missing) {
 		t.Errorf("a change that gives nothing up: %v", err)
@@ -275,8 +275,8 @@ func TestOnlyTheDecidingPostgresKeepsAVersionCurrent(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	b.create()
-	b.redis.Set(t.Context(), reservation.CurrentVersionKey(b.spec.ActivityID), 6, time.Hour)
-	b.redis.Set(t.Context(), b.spec.Scopes()[0].PostgresKey(), "another server", time.Hour)
+	b.redis.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(b.spec.ActivityID), 6, time.Hour)
+	b.redis.Set(t.Context(), reservation.DefaultKeyspace.Postgres(b.spec.Scopes()[0]), "another server", time.Hour)
 	if _, err := b.KeepCurrent(t.Context(), true); !errors.Is(err, pgauthority.ErrOtherServer) || b.current() != "6" {
 		t.Errorf("%v, and the current version is %s", err, b.current())
 	}

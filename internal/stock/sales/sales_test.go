@@ -106,13 +106,13 @@ func TestCreateNeverRefillsAConfirmedBucket(t *testing.T) {
 	b := newBench(t)
 	b.create()
 	lost := b.spec.Scopes()[1]
-	b.redis.Del(t.Context(), lost.StockKey())
-	b.redis.Del(t.Context(), lost.MetaKey())
+	b.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(lost))
+	b.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(lost))
 	var missing *sales.ConfigMissingError
 	if err := b.createOnly(b.spec); !errors.As(err, &missing) || len(missing.Scopes) != 1 || missing.Scopes[0] != lost {
 		t.Errorf("got %v, want config_missing of %s", err, lost)
 	}
-	if n := b.redis.Exists(t.Context(), lost.StockKey()).Val(); n != 0 {
+	if n := b.redis.Exists(t.Context(), reservation.DefaultKeyspace.Stock(lost)).Val(); n != 0 {
 		t.Error("the lost stock was filled again: its sold units would be sold twice")
 	}
 }

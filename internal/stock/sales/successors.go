@@ -63,7 +63,8 @@ func (m *Manager) heldSuccessors(ctx context.Context, also []reservation.Version
 			skus = append(skus, stockcount.SKU{ActivityID: v.ActivityID, SKUID: v.SKUID})
 		}
 		sku := &skus[len(skus)-1]
-		sku.Newest, sku.Versions = v.Version, append(sku.Versions, stockcount.Version{Number: v.Version})
+		sku.Newest = v.Version
+		sku.Versions = append(sku.Versions, stockcount.Version{Number: v.Version})
 	}
 	// Reconciliations report a current_version that cannot be read.
 	for i, reply := range m.redis.Unregistered(ctx, skus) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Two servers find a scope without an authority record. The first to write one keeps the scope, until an operator overrides that.
@@ -24,7 +25,9 @@ func TestRecordsGoToTheFirstServerAndExpireWithTheStock(t *testing.T) {
 			if record, _ := s.store.Records(ctx, s.scopes)[0].Record(); record.Server.System != system {
 				s.t.Errorf("the note is %+v, want system %d", record, system)
 			}
-			if record, stock := s.client.PExpireTime(ctx, scope.PostgresKey()).Val(), s.client.PExpireTime(ctx, scope.StockKey()).Val(); record != stock || record <= 0 {
+			record := s.client.PExpireTime(ctx, reservation.DefaultKeyspace.Postgres(scope)).Val()
+			stock := s.client.PExpireTime(ctx, reservation.DefaultKeyspace.Stock(scope)).Val()
+			if record != stock || record <= 0 {
 				s.t.Errorf("the note expires at %v, the stock at %v", record, stock)
 			}
 		}
@@ -42,8 +45,8 @@ func TestRecordsGoToTheFirstServerAndExpireWithTheStock(t *testing.T) {
 		}
 		names(2)
 
-		s.client.Del(ctx, scope.StockKey(), scope.PostgresKey())
-		if err := s.store.ForceRecords(ctx, change(2))[0]; err != nil || s.client.Exists(ctx, scope.PostgresKey()).Val() != 0 {
+		s.client.Del(ctx, reservation.DefaultKeyspace.Stock(scope), reservation.DefaultKeyspace.Postgres(scope))
+		if err := s.store.ForceRecords(ctx, change(2))[0]; err != nil || s.client.Exists(ctx, reservation.DefaultKeyspace.Postgres(scope)).Val() != 0 {
 			s.t.Errorf("a scope without stock got a note that never expires, or %v", err)
 		}
 	})

@@ -34,7 +34,7 @@ func TestResultsThatAreMalformed(t *testing.T) {
 		batch := s.store.Writer().Batch()
 		for i, id := range ids[:7] {
 			request := fmt.Sprintf("q%d-%d", scope.Bucket, i)
-			if err := s.client.HSet(t.Context(), scope.RequestKey(request), request, results[i]).Err(); err != nil {
+			if err := s.client.HSet(t.Context(), reservation.DefaultKeyspace.Request(scope, request), request, results[i]).Err(); err != nil {
 				t.Fatal(err)
 			}
 			batch.Transition(scope, lua.TransitionArgs{ReservationID: id, Target: reservation.StatusReleasePending})
@@ -76,15 +76,15 @@ func TestReleasedBesideAShardThatIsNone(t *testing.T) {
 	onEveryRedis(t, 1, func(s sale) {
 		t, scope := s.t, s.scopes[0]
 		ids := fill(t, s.client, scope, inShard0(3))
-		s.do("set", scope.RequestShardKey(7), "x", "px", 60_000)
-		s.do("set", scope.RequestShardKey(200), "x", "px", 60_000)
+		s.do("set", reservation.DefaultKeyspace.RequestShard(scope, 7), "x", "px", 60_000)
+		s.do("set", reservation.DefaultKeyspace.RequestShard(scope, 200), "x", "px", 60_000)
 		var met []string
 		err := s.store.EachReleased(t.Context(), scope, func(_ context.Context, page []string) error {
 			met = append(met, page...)
 			return nil
 		})
 		unreadable, ok := errors.AsType[*worker.UnreadableError](err)
-		if !ok || unreadable.Key != scope.RequestShardKey(7) || !strings.Contains(err.Error(), scope.RequestShardKey(200)) {
+		if !ok || unreadable.Key != reservation.DefaultKeyspace.RequestShard(scope, 7) || !strings.Contains(err.Error(), reservation.DefaultKeyspace.RequestShard(scope, 200)) {
 			t.Errorf("got %v, want both keys", err)
 		}
 		if slices.Sort(met); !slices.Equal(met, slices.Sorted(slices.Values(ids))) {

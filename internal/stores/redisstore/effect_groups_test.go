@@ -48,9 +48,11 @@ var journeys = [][]reservation.Status{
 
 // drawPage returns a page of chains, and the commands that build a damaged scope for them.
 func drawPage(t *rapid.T, scope reservation.Scope) (chains [][]reservation.Effect, keys []string, setup [][]any) {
-	stock, pending, expiry := scope.StockKey(), scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry)
-	keys = []string{stock, pending, expiry, scope.SoldOutKey()}
-	setup = [][]any{{"hset", stock, "initial", 99, "available", 0, "reserved", 99}, {"set", scope.SoldOutKey(), 1}, {"zadd", expiry, 1, "bystander"}}
+	stock := reservation.DefaultKeyspace.Stock(scope)
+	pending := reservation.DefaultKeyspace.Index(scope, reservation.SendPending)
+	expiry := reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry)
+	keys = []string{stock, pending, expiry, reservation.DefaultKeyspace.SoldOut(scope)}
+	setup = [][]any{{"hset", stock, "initial", 99, "available", 0, "reserved", 99}, {"set", reservation.DefaultKeyspace.SoldOut(scope), 1}, {"zadd", expiry, 1, "bystander"}}
 	var damage [][]any
 	maybe := func(oneIn int, keys []string, faults ...[]any) {
 		for _, key := range keys {
@@ -67,7 +69,8 @@ func drawPage(t *rapid.T, scope reservation.Scope) (chains [][]reservation.Effec
 	mix := rapid.SliceOfN(rapid.SampledFrom(journeys), 1, 3).Draw(t, "journeys")
 	for i := range rapid.IntRange(1, 2*lua.MaxFinish+1).Draw(t, "reservations") {
 		id, user, journey := fmt.Sprint("r", i), fmt.Sprint("u", i), mix[i%len(mix)]
-		hash, userKey := scope.ReservationKey(id), scope.UserKey(user)
+		hash := reservation.DefaultKeyspace.Reservation(scope, id)
+		userKey := reservation.DefaultKeyspace.User(scope, user)
 		keys = append(keys, hash, userKey)
 		setup = append(setup, []any{"hset", hash, "reservation_id", id, "user_id", user, "status", string(journey[0])},
 			[]any{"set", userKey, id}, []any{"zadd", pending, 1, id}, []any{"zadd", expiry, 1, id})

@@ -59,7 +59,8 @@ func (s *Store) OtherVersions(ctx context.Context, skus []stockcount.SKU) ([][]s
 		}
 	}
 	s.findHeld(ctx, suspects)
-	versions, errs := make([][]stockcount.Version, len(skus)), make([]error, len(skus))
+	versions := make([][]stockcount.Version, len(skus))
+	errs := make([]error, len(skus))
 	for i := range skus {
 		versions[i], errs[i] = s.describeHeld(ctx, held[i])
 	}

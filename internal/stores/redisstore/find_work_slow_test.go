@@ -24,7 +24,7 @@ func TestSlowDueFollowsAMovingSlot(t *testing.T) {
 	ctx, cluster := t.Context(), stacktest.Own(t, devstack.Options{Cluster: true}).Cluster()
 	store, clients := saletest.Store(t, saletest.Redis(cluster.Addrs()...), stacktest.Patience)
 	scopes := newBuckets(t, 20)
-	key := scopes[19].IndexKey(reservation.SendPending)
+	key := reservation.DefaultKeyspace.Index(scopes[19], reservation.SendPending)
 	must(clients.Mutating.Do(ctx, "zadd", key, 1, "due").Err())
 	finds := func(when string) {
 		t.Helper()

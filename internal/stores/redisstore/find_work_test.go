@@ -18,12 +18,12 @@ import (
 func TestDueFindsDueAndDamagedIndexes(t *testing.T) {
 	const index = reservation.ReservationExpiry
 	onEveryRedis(t, 70, func(s sale) {
-		s.do("zadd", s.scopes[2].IndexKey(index), "+inf", "later")
+		s.do("zadd", reservation.DefaultKeyspace.Index(s.scopes[2], index), "+inf", "later")
 		if due := s.store.Due(s.t.Context(), index, s.store.Occupied(s.t.Context(), index, s.scopes)); len(due) != 0 {
 			s.t.Errorf("due: %v, want none", due)
 		}
 		s.reserve(s.scopes[69], 1)
-		s.do("set", s.scopes[5].IndexKey(index), "damaged")
+		s.do("set", reservation.DefaultKeyspace.Index(s.scopes[5], index), "damaged")
 		want := map[reservation.Scope]error{s.scopes[5]: nil, s.scopes[69]: nil}
 		if due := s.store.Due(s.t.Context(), index, s.store.Occupied(s.t.Context(), index, s.scopes)); !maps.Equal(due, want) {
 			s.t.Errorf("due: %v, want %v", due, want)
@@ -48,7 +48,8 @@ func TestAPageMissesNothingWhileTheIndexShrinks(t *testing.T) {
 	t.Parallel()
 	store, clients := saletest.Store(t, saletest.Redis(stacktest.Shared(t).Redis().Addr()), stacktest.Patience)
 	scope := stacktest.Scope(t)
-	s, key := sale{t: t, client: clients.Mutating}, scope.IndexKey(reservation.SendPending)
+	s := sale{t: t, client: clients.Mutating}
+	key := reservation.DefaultKeyspace.Index(scope, reservation.SendPending)
 	s.do("zadd", key, 1, "a", 1, "b", 1, "c", 1, "d", 1, "e")
 	clients.Reading.AddHook(stacktest.AroundPipelines(func(_ context.Context, cmds []redis.Cmder, send func() error) error {
 		if cmds[0].Name() == "zrange" {

@@ -29,7 +29,7 @@ func TestSlowReadsFollowAFailover(t *testing.T) {
 	if err := read(); err != nil {
 		t.Fatal(err)
 	}
-	master, err := nodes.Owner(t.Context(), scope.StockKey())
+	master, err := nodes.Owner(t.Context(), reservation.DefaultKeyspace.Stock(scope))
 	if err != nil {
 		t.Fatal(err)
 	}

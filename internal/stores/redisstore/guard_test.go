@@ -99,7 +99,7 @@ func TestNothingIsChangedWithoutPermission(t *testing.T) {
 	onEveryRedis(t, 1, func(s sale) {
 		scope := s.scopes[0]
 		id := s.reserve(scope, 1)[0]
-		if err := s.client.ZAdd(s.t.Context(), scope.IndexKey(reservation.SendPending), redis.Z{Score: 1, Member: lost.ReservationID}).Err(); err != nil {
+		if err := s.client.ZAdd(s.t.Context(), reservation.DefaultKeyspace.Index(scope, reservation.SendPending), redis.Z{Score: 1, Member: lost.ReservationID}).Err(); err != nil {
 			s.t.Fatal(err)
 		}
 		before := s.dump(scope, id)
@@ -140,9 +140,9 @@ func (s sale) dump(scope reservation.Scope, id string) map[string]string {
 	s.t.Helper()
 	dumped := map[string]string{}
 	for _, key := range []string{
-		scope.StockKey(), scope.MetaKey(), scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry), scope.SoldOutKey(), scope.UserKey("u0"), scope.UserKey("lost"),
-		scope.ReservationKey(id), scope.ReservationKey(lost.ReservationID), scope.RequestShardKey(reservation.RequestShard("q")), scope.TransferKey("t1"),
-		"seckill:reconciler:postgres:guard-test-" + scope.ActivityID, scope.PostgresKey(),
+		reservation.DefaultKeyspace.Stock(scope), reservation.DefaultKeyspace.Meta(scope), reservation.DefaultKeyspace.Index(scope, reservation.SendPending), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), reservation.DefaultKeyspace.SoldOut(scope), reservation.DefaultKeyspace.User(scope, "u0"), reservation.DefaultKeyspace.User(scope, "lost"),
+		reservation.DefaultKeyspace.Reservation(scope, id), reservation.DefaultKeyspace.Reservation(scope, lost.ReservationID), reservation.DefaultKeyspace.RequestShard(scope, reservation.RequestShard("q")), reservation.DefaultKeyspace.Transfer(scope, "t1"),
+		"seckill:reconciler:postgres:guard-test-" + scope.ActivityID, reservation.DefaultKeyspace.Postgres(scope),
 	} {
 		value, err := s.client.Dump(s.t.Context(), key).Result()
 		if err != nil && !errors.Is(err, redis.Nil) {

@@ -29,7 +29,7 @@ func TestARestoredReservationExpires15MinutesAfterItsOrder(t *testing.T) {
 			Ref:   reservation.Ref{Scope: scope, ID: id},
 			Order: reservation.Order{OrderID: id, RequestID: id, UserID: id, Active: true, CreatedAt: c.created},
 		}})[0]
-		if got := clients.Reading.HGet(t.Context(), scope.ReservationKey(id), "expires_at_ms").Val(); !reply.Done || got != c.want {
+		if got := clients.Reading.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(scope, id), "expires_at_ms").Val(); !reply.Done || got != c.want {
 			t.Errorf("%s: %+v expires at %s, want %s", id, reply, got, c.want)
 		}
 	}

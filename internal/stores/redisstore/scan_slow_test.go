@@ -52,16 +52,16 @@ func TestSlowHashesOfAMovingSlotAreNotListed(t *testing.T) {
 	store, _ := saletest.Store(t, saletest.Redis(nodes.Addrs()...), stacktest.Patience)
 	client := stacktest.RedisTarget{Cluster: true, Addrs: nodes.Addrs()}.Client(t)
 	ids := fill(t, client, scope, inShard0(10))
-	must(client.HSet(ctx, scope.StockKey(), "initial", 10).Err())
+	must(client.HSet(ctx, reservation.DefaultKeyspace.Stock(scope), "initial", 10).Err())
 	list := walks(store, scope, ids)["EachHash"]
 
 	masters, err := nodes.Masters(ctx)
 	must(err)
-	owner, err := nodes.Owner(ctx, scope.StockKey())
+	owner, err := nodes.Owner(ctx, reservation.DefaultKeyspace.Stock(scope))
 	must(err)
-	move, err := nodes.MoveSlot(ctx, scope.StockKey(), masters[(slices.Index(masters, owner)+1)%len(masters)])
+	move, err := nodes.MoveSlot(ctx, reservation.DefaultKeyspace.Stock(scope), masters[(slices.Index(masters, owner)+1)%len(masters)])
 	must(err)
-	for _, key := range []string{scope.ReservationKey(ids[0]), scope.StockKey()} {
+	for _, key := range []string{reservation.DefaultKeyspace.Reservation(scope, ids[0]), reservation.DefaultKeyspace.Stock(scope)} {
 		must(move.Keys(ctx, key))
 		if met, err := list(ctx); !errors.Is(err, lua.ErrTryAgain) {
 			t.Errorf("after the move of %s: %d of %d, %v", key, len(met), len(ids), err)
@@ -79,7 +79,7 @@ func failOver(t *testing.T, nodes devstack.RedisCluster, scope reservation.Scope
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*stacktest.Patience)
 	defer cancel()
-	master, err := nodes.Owner(ctx, scope.MetaKey())
+	master, err := nodes.Owner(ctx, reservation.DefaultKeyspace.Meta(scope))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -182,14 +182,14 @@ func fill(t *testing.T, client redis.UniversalClient, scope reservation.Scope, r
 	for i, request := range requests {
 		id := "r" + request
 		ids = append(ids, id)
-		pipe.HSet(ctx, scope.RequestShardKey(0), request, "0|"+id+"|1|QUEUED|u"+id)
-		pipe.HSet(ctx, scope.ReservationKey(id), "status", "RELEASED", "reservation_id", id)
-		pipe.PExpire(ctx, scope.ReservationKey(id), hour)
+		pipe.HSet(ctx, reservation.DefaultKeyspace.RequestShard(scope, 0), request, "0|"+id+"|1|QUEUED|u"+id)
+		pipe.HSet(ctx, reservation.DefaultKeyspace.Reservation(scope, id), "status", "RELEASED", "reservation_id", id)
+		pipe.PExpire(ctx, reservation.DefaultKeyspace.Reservation(scope, id), hour)
 		for _, index := range []reservation.Index{reservation.ReservationExpiry, reservation.SendPending} {
-			pipe.ZAdd(ctx, scope.IndexKey(index), redis.Z{Score: float64(i), Member: id})
+			pipe.ZAdd(ctx, reservation.DefaultKeyspace.Index(scope, index), redis.Z{Score: float64(i), Member: id})
 		}
 	}
-	for _, key := range []string{scope.RequestShardKey(0), scope.IndexKey(reservation.ReservationExpiry), scope.IndexKey(reservation.SendPending)} {
+	for _, key := range []string{reservation.DefaultKeyspace.RequestShard(scope, 0), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), reservation.DefaultKeyspace.Index(scope, reservation.SendPending)} {
 		pipe.PExpire(ctx, key, hour)
 	}
 	if _, err := pipe.Exec(ctx); err != nil {

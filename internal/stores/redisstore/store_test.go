@@ -100,13 +100,13 @@ func TestPagesMeetEveryDueMemberOnce(t *testing.T) {
 			want := s.reserve(scope, 40*i+7)
 			// More members than a page holds share one score.
 			for _, id := range want {
-				s.do("zadd", scope.IndexKey(reservation.ReservationExpiry), 1000, id)
+				s.do("zadd", reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), 1000, id)
 			}
 			if i == 3 {
 				// Scores that no script writes must not hide their members.
-				s.do("zadd", scope.IndexKey(reservation.ReservationExpiry), "-5.5", want[0])
-				s.do("zadd", scope.IndexKey(reservation.ReservationExpiry), "-inf", want[1])
-				s.do("zadd", scope.IndexKey(reservation.ReservationExpiry), "1000.5", want[2], "1000.25", want[3])
+				s.do("zadd", reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), "-5.5", want[0])
+				s.do("zadd", reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), "-inf", want[1])
+				s.do("zadd", reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), "1000.5", want[2], "1000.25", want[3])
 			}
 		}
 		for _, limit := range []int{3, 50, 1000} {
@@ -127,9 +127,9 @@ func TestPagesShowWhatTheScriptsWrote(t *testing.T) {
 		t := s.t
 		scope := s.scopes[0]
 		ids := s.reserve(scope, 3)
-		s.do("del", scope.ReservationKey(ids[1]))
-		s.do("set", scope.ReservationKey("not-a-hash"), "x")
-		s.do("zadd", scope.IndexKey(reservation.ReservationExpiry), 5, "not-a-hash")
+		s.do("del", reservation.DefaultKeyspace.Reservation(scope, ids[1]))
+		s.do("set", reservation.DefaultKeyspace.Reservation(scope, "not-a-hash"), "x")
+		s.do("zadd", reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry), 5, "not-a-hash")
 		reply := s.store.Pages(t.Context(), []worker.PageRequest{{Scope: scope, Index: reservation.ReservationExpiry, Limit: 10}})[0]
 		if reply.Err != nil || !reply.End {
 			t.Fatalf("end %v, %v", reply.End, reply.Err)
@@ -163,7 +163,7 @@ func TestPagesDoNotTakeABrokenIndexForAnEmptyOne(t *testing.T) {
 	onEveryRedis(t, 2, func(s sale) {
 		t := s.t
 		s.reserve(s.scopes[1], 2)
-		s.do("set", s.scopes[0].IndexKey(reservation.SendPending), "x")
+		s.do("set", reservation.DefaultKeyspace.Index(s.scopes[0], reservation.SendPending), "x")
 		var requests []worker.PageRequest
 		for _, scope := range s.scopes {
 			requests = append(requests, worker.PageRequest{Scope: scope, Index: reservation.SendPending, Limit: 10})
@@ -247,8 +247,8 @@ func TestApplyIsolatesCorruptData(t *testing.T) {
 		t := s.t
 		scope := s.scopes[0]
 		ids := s.reserve(scope, 3)
-		s.do("del", scope.ReservationKey(ids[1]))
-		s.do("set", scope.ReservationKey(ids[1]), "x")
+		s.do("del", reservation.DefaultKeyspace.Reservation(scope, ids[1]))
+		s.do("set", reservation.DefaultKeyspace.Reservation(scope, ids[1]), "x")
 		var chains [][]reservation.Effect
 		for _, id := range ids {
 			chains = append(chains, []reservation.Effect{{Op: reservation.OpTransition, Scope: scope, ID: id, To: reservation.StatusEnqueued}})
@@ -268,8 +268,8 @@ func TestApplyIsolatesCorruptData(t *testing.T) {
 func TestConfigured(t *testing.T) {
 	onEveryRedis(t, 3, func(s sale) {
 		t := s.t
-		s.do("hdel", s.scopes[1].StockKey(), "reserved")
-		s.do("hset", s.scopes[2].StockKey(), "available", "many")
+		s.do("hdel", reservation.DefaultKeyspace.Stock(s.scopes[1]), "reserved")
+		s.do("hset", reservation.DefaultKeyspace.Stock(s.scopes[2]), "available", "many")
 		snapshots := s.store.Snapshots(t.Context(), s.scopes)
 		if snapshots[0].Err != nil || !snapshots[0].Configured() {
 			t.Errorf("a complete scope: %+v", snapshots[0])
@@ -322,7 +322,7 @@ func TestPublishAvailable(t *testing.T) {
 		t := s.t
 		ctx, cancel := context.WithTimeout(t.Context(), stacktest.Patience)
 		defer cancel()
-		sub := s.client.Subscribe(ctx, s.scopes[0].EventsChannel())
+		sub := s.client.Subscribe(ctx, reservation.DefaultKeyspace.Events(s.scopes[0]))
 		defer func() { _ = sub.Close() }()
 		if _, err := sub.Receive(ctx); err != nil {
 			t.Fatal(err)

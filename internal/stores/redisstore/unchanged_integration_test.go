@@ -14,8 +14,10 @@ import (
 
 // scopeChanges are commands that change what a snapshot shows, or that must not.
 func scopeChanges(scope reservation.Scope) (all [][]any) {
-	meta, stock := scope.MetaKey(), scope.StockKey()
-	pending, expiry := scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry)
+	meta := reservation.DefaultKeyspace.Meta(scope)
+	stock := reservation.DefaultKeyspace.Stock(scope)
+	pending := reservation.DefaultKeyspace.Index(scope, reservation.SendPending)
+	expiry := reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry)
 	for _, key := range []string{meta, stock, pending, expiry} {
 		all = append(all, []any{"del", key}, []any{"set", key, "text"})
 	}
@@ -65,7 +67,7 @@ func TestRememberedSnapshotsEqualThoseOfTheScript(t *testing.T) {
 				change := scopeChanges(scope)[i]
 				s.do(change...)
 				compare(change)
-				s.do("del", scope.MetaKey(), scope.StockKey(), scope.IndexKey(reservation.SendPending), scope.IndexKey(reservation.ReservationExpiry))
+				s.do("del", reservation.DefaultKeyspace.Meta(scope), reservation.DefaultKeyspace.Stock(scope), reservation.DefaultKeyspace.Index(scope, reservation.SendPending), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry))
 			}
 		})
 	}
@@ -78,8 +80,8 @@ func TestDisturbedFindsLostKeysAndNewMembers(t *testing.T) {
 			s.t.Errorf("nothing has happened, and these are disturbed: %v", found)
 		}
 		noMeta, noStock, reserved := s.scopes[1], s.scopes[40], s.scopes[95]
-		s.do("del", noMeta.MetaKey())
-		s.do("del", noStock.StockKey())
+		s.do("del", reservation.DefaultKeyspace.Meta(noMeta))
+		s.do("del", reservation.DefaultKeyspace.Stock(noStock))
 		s.reserve(reserved, 1)
 		found := s.store.Disturbed(s.t.Context(), s.scopes)
 		for scope, want := range map[reservation.Scope]bool{noMeta: true, noStock: true, reserved: true, s.scopes[159]: false} {

@@ -15,7 +15,7 @@ import (
 func TestUnregisteredVersions(t *testing.T) {
 	onEveryRedis(t, 1, func(s sale) {
 		t, known := s.t, s.scopes[0]
-		current := reservation.CurrentVersionKey(known.ActivityID)
+		current := reservation.DefaultKeyspace.CurrentVersion(known.ActivityID)
 		sku := stockcount.SKU{ActivityID: known.ActivityID, SKUID: known.SKUID, Versions: []stockcount.Version{{Number: known.Version}}}
 		held := func() []reservation.Scope {
 			t.Helper()
@@ -36,9 +36,9 @@ func TestUnregisteredVersions(t *testing.T) {
 			s.client.PExpire(t.Context(), key, time.Hour)
 		}
 		v := known.Version
-		hold(at(v + 1).MetaKey())
-		hold(at(v + 3).StockKey())
-		hold(at(v + 5).MetaKey())
+		hold(reservation.DefaultKeyspace.Meta(at(v + 1)))
+		hold(reservation.DefaultKeyspace.Stock(at(v + 3)))
+		hold(reservation.DefaultKeyspace.Meta(at(v + 5)))
 		for name, c := range map[string]struct {
 			current int64
 			want    []reservation.Scope
@@ -64,7 +64,7 @@ func TestUnregisteredVersions(t *testing.T) {
 			t.Error(diff)
 		}
 		sku.Versions, sku.Newest = sku.Versions[:1], v
-		hold(at(v + 101).MetaKey())
+		hold(reservation.DefaultKeyspace.Meta(at(v + 101)))
 		for far, fails := range map[int64]bool{100: false, 101: true, 1_000_000_000: true} {
 			set(v + far)
 			if reply := s.store.Unregistered(t.Context(), []stockcount.SKU{sku})[0]; (reply.Err != nil) != fails {
@@ -78,7 +78,7 @@ func TestUnregisteredVersions(t *testing.T) {
 		set(sku.Newest)
 		held()
 		// Versions below the oldest registered one are not looked for.
-		hold(at(v - 1).MetaKey())
+		hold(reservation.DefaultKeyspace.Meta(at(v - 1)))
 		set(v)
 		if got := held(); got != nil {
 			t.Errorf("before the oldest version: %v", got)
@@ -99,7 +99,7 @@ func TestUnregisteredVersionsOfManySKUs(t *testing.T) {
 	onEveryRedis(t, 1, func(s sale) {
 		t, known := s.t, s.scopes[0]
 		number := known.Version + 3
-		s.client.Set(t.Context(), reservation.CurrentVersionKey(known.ActivityID), number, time.Hour)
+		s.client.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(known.ActivityID), number, time.Hour)
 		skus := make([]stockcount.SKU, 450)
 		for i := range skus {
 			skus[i] = stockcount.SKU{ActivityID: known.ActivityID, SKUID: fmt.Sprintf("sku%d", i), Versions: []stockcount.Version{{Number: known.Version}}}
@@ -107,8 +107,8 @@ func TestUnregisteredVersionsOfManySKUs(t *testing.T) {
 		var want []reservation.Scope
 		for _, i := range []int{0, 199, 200, 449} {
 			scope := reservation.Scope{ActivityID: known.ActivityID, SKUID: skus[i].SKUID, Version: number}
-			s.client.HSet(t.Context(), scope.MetaKey(), "state", "ACTIVE")
-			s.client.PExpire(t.Context(), scope.MetaKey(), time.Hour)
+			s.client.HSet(t.Context(), reservation.DefaultKeyspace.Meta(scope), "state", "ACTIVE")
+			s.client.PExpire(t.Context(), reservation.DefaultKeyspace.Meta(scope), time.Hour)
 			want = append(want, scope)
 		}
 		var got []reservation.Scope

@@ -292,7 +292,8 @@ func TestABrokerThatHangsIsBounded(t *testing.T) {
 			b := onNewTopic(t, 1)
 			proxies := proxyBrokers(t, b.stack)
 			onHealthy, onHung := b.sendTo(b.stack.Brokers()[0], 0), b.sendTo(b.stack.Brokers()[1], 0)
-			both, hung := []reservation.MessageQuery{onHealthy, onHung}, proxies.brokers[b.place(onHung).Broker]
+			both := []reservation.MessageQuery{onHealthy, onHung}
+			hung := proxies.brokers[b.place(onHung).Broker]
 			b.withShortestTimeout(proxies.config(b.cfg), func(e *rocketmq.Evidence) error {
 				before := allPending(t, e, unplaced(both))
 				hung.Set(faults)

@@ -153,7 +153,8 @@ func testDelayLevel19(b *bench) {
 				b.sendBack(failed, 19)
 			}
 		}))
-		if found = gatherOnce(b.t, racing, 0, []reservation.MessageQuery{failed})[failed.MessageID]; found.Cause == rocketmq.UnknownDispatchBehind {
+		found = gatherOnce(b.t, racing, 0, []reservation.MessageQuery{failed})[failed.MessageID]
+		if found.Cause == rocketmq.UnknownDispatchBehind {
 			return errors.New(found.Detail)
 		}
 		return nil

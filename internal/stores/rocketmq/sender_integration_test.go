@@ -180,7 +180,8 @@ func TestALostReplyIsUnknownAndStored(t *testing.T) {
 func sendUntilTaken(ctx context.Context, t *testing.T, s *rocketmq.Sender, query reservation.MessageQuery) (r rocketmq.SendResult) {
 	t.Helper()
 	stacktest.Eventually(t, func() error {
-		if r = s.Send(ctx, outgoing([]string{query.MessageID}))[0]; r.Outcome == reservation.SendUnavailable && ctx.Err() == nil {
+		r = s.Send(ctx, outgoing([]string{query.MessageID}))[0]
+		if r.Outcome == reservation.SendUnavailable && ctx.Err() == nil {
 			return r.Err
 		}
 		return nil

@@ -87,7 +87,7 @@ func (l *laden) stuckReservationsSettle() {
 	lost := l.reserve(enqueued)
 	unguarded := l.reserve(enqueued) // an order of an old consumer comes too late
 	for _, m := range []reservation.OrderMessage{lost, unguarded} {
-		l.redis.HSet(l.t.Context(), m.Scope().ReservationKey(m.ReservationID), "resend_count", "3")
+		l.redis.HSet(l.t.Context(), reservation.DefaultKeyspace.Reservation(m.Scope(), m.ReservationID), "resend_count", "3")
 	}
 	soldOut := l.reserve(enqueued)
 	l.exec(l.super, `UPDATE retail.inventory SET units_sold = quantity WHERE campaign = $1`, l.activity)
@@ -163,11 +163,11 @@ func (l *laden) drift() {
 
 	// Undo the reservation and every later write for it.
 	s, ctx := m.Scope(), l.t.Context()
-	l.redis.Del(ctx, s.ReservationKey(m.ReservationID))
-	l.redis.Del(ctx, s.UserKey(m.UserID))
-	l.redis.HDel(ctx, s.RequestKey(m.RequestID), m.RequestID)
-	l.redis.HIncrBy(ctx, s.StockKey(), "available", 1)
-	l.redis.HIncrBy(ctx, s.StockKey(), "reserved", -1)
+	l.redis.Del(ctx, reservation.DefaultKeyspace.Reservation(s, m.ReservationID))
+	l.redis.Del(ctx, reservation.DefaultKeyspace.User(s, m.UserID))
+	l.redis.HDel(ctx, reservation.DefaultKeyspace.Request(s, m.RequestID), m.RequestID)
+	l.redis.HIncrBy(ctx, reservation.DefaultKeyspace.Stock(s), "available", 1)
+	l.redis.HIncrBy(ctx, reservation.DefaultKeyspace.Stock(s), "reserved", -1)
 	_, found := l.reconcile(2, "--deep")
 	if diff := cmp.Diff([]string{"count_drift " + s.Tag(), "lost_reservation " + m.ReservationID}, found); diff != "" {
 		l.t.Errorf("findings (-want +got):\n%s", diff)
@@ -189,7 +189,7 @@ func (l *laden) newPartitions() {
 		return []any{m.UserID, l.activity, m.ReservationID, m.RequestID}
 	}
 	fencedOff, late := l.reserve(enqueued), l.reserve(enqueued)
-	l.redis.HSet(l.t.Context(), fencedOff.Scope().ReservationKey(fencedOff.ReservationID), "resend_count", "3")
+	l.redis.HSet(l.t.Context(), reservation.DefaultKeyspace.Reservation(fencedOff.Scope(), fencedOff.ReservationID), "resend_count", "3")
 	if _, err := l.consumer.Exec(l.t.Context(), insert, args(late)...); err != nil {
 		l.t.Fatal(err)
 	}

@@ -145,7 +145,7 @@ func (m *move) oldServerIsOut(oldURL string) {
 func (m *move) stockOfAll(field string) (sum int) {
 	m.t.Helper()
 	for bucket := range int64(buckets) {
-		n, err := m.redis.HGet(m.t.Context(), m.scope(bucket).StockKey(), field).Int()
+		n, err := m.redis.HGet(m.t.Context(), reservation.DefaultKeyspace.Stock(m.scope(bucket)), field).Int()
 		if err != nil {
 			m.t.Fatal(err)
 		}

@@ -353,7 +353,7 @@ func (l *laden) tool(scope reservation.Scope, units int64, change ...func(meta, 
 	}
 	ctx := l.t.Context()
 	_, err := l.redis.TxPipelined(ctx, func(pipe redis.Pipeliner) error {
-		for key, fields := range map[string]map[string]string{scope.MetaKey(): meta, scope.StockKey(): stock} {
+		for key, fields := range map[string]map[string]string{reservation.DefaultKeyspace.Meta(scope): meta, reservation.DefaultKeyspace.Stock(scope): stock} {
 			if len(fields) == 0 {
 				continue
 			}
@@ -387,7 +387,7 @@ func (l *laden) reserve(walk ...reservation.Status) reservation.OrderMessage {
 	if reply, err := reserved.Get(); err != nil || reply.Code != lua.ReserveAccepted {
 		l.t.Fatalf("reserve: %+v, %v", reply, err)
 	}
-	fields, err := l.redis.HGetAll(l.t.Context(), scope.ReservationKey(id)).Result()
+	fields, err := l.redis.HGetAll(l.t.Context(), reservation.DefaultKeyspace.Reservation(scope, id)).Result()
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -432,7 +432,7 @@ func (l *laden) changed(m reservation.OrderMessage, set string) {
 
 func (l *laden) status(m reservation.OrderMessage) reservation.Status {
 	l.t.Helper()
-	status, err := l.redis.HGet(l.t.Context(), m.Scope().ReservationKey(m.ReservationID), "status").Result()
+	status, err := l.redis.HGet(l.t.Context(), reservation.DefaultKeyspace.Reservation(m.Scope(), m.ReservationID), "status").Result()
 	if err != nil && !errors.Is(err, redis.Nil) {
 		l.t.Fatal(err)
 	}

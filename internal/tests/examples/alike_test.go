@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/migrations"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Both examples know only the activity. They start before the sale exists, follow a roll, and survive the loss of Redis.
@@ -122,7 +123,7 @@ func TestSlowBothExamplesServeAnOlderSale(t *testing.T) {
 		s := sellOlderSale(t, func(s *sale) { s.startJavaShop("gateway", "--spring.data.redis.timeout=10s") })
 
 		must(s.db.Exec(t.Context(), `UPDATE seckill.scope SET starts_at = '2000-01-01', ends_at = '2000-01-02', retention_until = '2000-01-09'`))
-		must(0, s.redis.Del(t.Context(), s.ScopeOf("").MetaKey()).Err())
+		must(0, s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(s.ScopeOf(""))).Err())
 		s.await("NOT_FOUND after the retention", func() bool { return s.ask("/result", "bob", requestOf("bob")) == client.CodeNotFound })
 	})
 }
@@ -131,7 +132,7 @@ func sellOlderSale(t *testing.T, startGateway func(*sale)) *sale {
 	t.Helper()
 	stack := stacktest.Shared(t)
 	s := openSale(t, stack, []string{stack.Redis().Addr()}, 100, 1)
-	must(0, s.redis.HDel(t.Context(), s.ScopeOf("").MetaKey(), "buckets").Err())
+	must(0, s.redis.HDel(t.Context(), reservation.DefaultKeyspace.Meta(s.ScopeOf("")), "buckets").Err())
 	startGateway(s)
 	if code := s.buy("alice"); code != "QUEUED" || s.field("alice", "status") == "" {
 		t.Errorf("alice is told %s, or her reservation's id does not come from the plain secret", code)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // Lettuce must find the new master with the gateway's permissions, and load the scripts there.
@@ -35,7 +36,7 @@ func TestMatrixJavaOnAClusterThatFailsOver(t *testing.T) {
 	if err := cluster.AwaitReplicas(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	master := must(cluster.Owner(t.Context(), s.ScopeOf(buyer(users-1)).StockKey()))
+	master := must(cluster.Owner(t.Context(), reservation.DefaultKeyspace.Stock(s.ScopeOf(buyer(users-1)))))
 	if err := master.Kill(); err != nil {
 		t.Fatal(err)
 	}

@@ -191,7 +191,7 @@ func (s *sale) idOf(user string) string { return s.ReservationID(user, requestOf
 
 // field reads a field of the user's reservation, from the key that the Go code computes.
 func (s *sale) field(user, name string) string {
-	return s.redis.HGet(s.t.Context(), s.ScopeOf(user).ReservationKey(s.idOf(user)), name).Val()
+	return s.redis.HGet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.ScopeOf(user), s.idOf(user)), name).Val()
 }
 
 func (s *sale) awaitStatus(user, status string) {
@@ -249,7 +249,7 @@ func (s *sale) awaitGuarantees() {
 	activity := shop.Activity{ActivityID: s.ActivityID, SKUID: sku, Version: s.Version, Buckets: s.Buckets, Total: s.units}
 	for _, scope := range activity.Scopes() {
 		s.await("the reservations of "+scope.Tag()+" to end", func() bool {
-			open, err := s.redis.ZCard(s.t.Context(), scope.IndexKey(reservation.ReservationExpiry)).Result()
+			open, err := s.redis.ZCard(s.t.Context(), reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry)).Result()
 			return err == nil && open == 0
 		})
 	}
@@ -279,7 +279,7 @@ func (s *sale) refuseForWantOfStock(user string) {
 func (s *sale) messageOf(user string) rocketmq.Outgoing {
 	s.t.Helper()
 	scope, id := s.ScopeOf(user), s.idOf(user)
-	m := reservation.NewMember(scope, id, s.redis.HGetAll(s.t.Context(), scope.ReservationKey(id)).Val())
+	m := reservation.NewMember(scope, id, s.redis.HGetAll(s.t.Context(), reservation.DefaultKeyspace.Reservation(scope, id)).Val())
 	if m.Missing || m.Malformed != nil {
 		s.t.Fatalf("the reservation of %s: %+v", user, m)
 	}

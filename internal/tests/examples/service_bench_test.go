@@ -121,7 +121,7 @@ func (s servedShop) purchaseRate(buy func(user string, first bool) (string, erro
 // purchaseRound counts only the purchases whose message was sent and marked, and lasts until the last mark.
 func (s servedShop) purchaseRound(buy func(user string, first bool) (string, error)) (completed float64, took time.Duration) {
 	unsent := func() int64 {
-		return must(s.redis.ZCard(s.t.Context(), s.ScopeOf("").IndexKey(reservation.SendPending)).Result())
+		return must(s.redis.ZCard(s.t.Context(), reservation.DefaultKeyspace.Index(s.ScopeOf(""), reservation.SendPending)).Result())
 	}
 	n, before, began := httpBuyers / *shrink, unsent(), time.Now()
 	s.closedLoop(httpCallers, n, buy, "QUEUED")

@@ -87,7 +87,7 @@ func (c *census) countAdjustments(version int64, sums books) (undone int64) {
 		Bucket, Amount, Booked int64
 	}](c.world, `SELECT (supply_id, state, kind, bucket_id, amount, booked) FROM seckill.stock_supply WHERE activity_version = $1`, version) {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: version, Bucket: row.Bucket}
-		moved, _ := c.redis.HGet(c.ctx, scope.TransferKey(row.ID), "amount").Int64()
+		moved, _ := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Transfer(scope, row.ID), "amount").Int64()
 		if row.State == "OUT" && c.excuse(scope, c.asks(scope, "invariant_broken")) { // no script changes a damaged stock
 			undone += stillInRedis(row.Amount, max(row.Booked-moved, 0))
 			continue
@@ -96,8 +96,8 @@ func (c *census) countAdjustments(version int64, sums books) (undone int64) {
 		heldBack := row.State == "PLANNED" && slices.ContainsFunc(sums.deficits, func(r *purchase) bool { return r.scope == scope })
 		waitsByDesign := row.Kind != "supply"
 		awaitsRelease := waitsByDesign && row.Amount < 0 && moved < row.Booked && sums.available == 0 && row.Booked-moved <= sums.undecided
-		closed := c.redis.HGet(c.ctx, scope.MetaKey(), "state").Val() == "CLOSED"
-		empty := c.redis.HGet(c.ctx, scope.StockKey(), "available").Val() == "0"
+		closed := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Meta(scope), "state").Val() == "CLOSED"
+		empty := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Stock(scope), "available").Val() == "0"
 		selling := slices.ContainsFunc(c.buckets(), func(b bucket) bool { return b.Version == version && b.State != "CLOSED" })
 		leftBehind := waitsByDesign && row.Amount < 0 && moved < row.Booked && closed && empty && !selling
 		c.expectf(row.State == "DONE" || row.State == "CANCELLED" || heldBack || awaitsRelease || leftBehind, "L1: a supply stays open: %+v", row)
@@ -154,7 +154,7 @@ func (w *world) noteUnbooked(beforeRestore []withdrawal) {
 func (w *world) withdrawnUnitsLostTwice() (units int64) {
 	for _, one := range w.ledger.unbooked {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: one.Version, Bucket: one.Bucket}
-		if w.redis.Exists(w.ctx, scope.TransferKey(one.ID)).Val() == 0 {
+		if w.redis.Exists(w.ctx, reservation.DefaultKeyspace.Transfer(scope, one.ID)).Val() == 0 {
 			units += one.Units
 		}
 	}

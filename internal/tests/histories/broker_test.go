@@ -75,7 +75,7 @@ func (p *process) Gather(_ context.Context, _ int64, queries []reservation.Messa
 	told := map[string]reservation.MessageEvidence{}
 	for _, q := range queries {
 		if told[q.MessageID] = known[q.MessageID]; err != nil {
-			told[q.MessageID] = reservation.UnknownMessages("broker_missing")
+			told[q.MessageID] = reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: "broker_missing"}
 		}
 	}
 	return told

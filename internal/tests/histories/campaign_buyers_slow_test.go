@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/demo/answercheck"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // disturbances are the events of a campaign during which new buyers keep arriving, and earlier ones keep reloading.
@@ -89,9 +90,9 @@ func (c *campaign) serveBuyers() {
 // selling reports whether all buckets of the current version are open. A roll may have changed their number.
 func (c *campaign) selling(a *article) bool {
 	v := c.current(a)
-	buckets, err := c.redis.HGet(c.ctx, v.Scope(0).MetaKey(), "buckets").Int64()
+	buckets, err := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Meta(v.Scope(0)), "buckets").Int64()
 	for bucket := range buckets {
-		meta := c.redis.HGetAll(c.ctx, v.Scope(bucket).MetaKey()).Val()
+		meta := c.redis.HGetAll(c.ctx, reservation.DefaultKeyspace.Meta(v.Scope(bucket))).Val()
 		if meta["state"] != "ACTIVE" || meta["ends_at_ms"] == "" {
 			return false
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/lua"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // pauses is what operators have asked for in a SKU's current version, by the rules of docs/operate/scopes.md.
@@ -78,7 +79,7 @@ func (c *campaign) states(a *article) (states []string) {
 	v := c.current(a)
 	_, buckets := c.available(v)
 	for bucket := range buckets {
-		states = append(states, c.redis.HGet(c.ctx, v.Scope(bucket).MetaKey(), "state").Val())
+		states = append(states, c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Meta(v.Scope(bucket)), "state").Val())
 	}
 	return slices.Compact(states)
 }

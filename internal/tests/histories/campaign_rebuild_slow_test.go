@@ -109,8 +109,8 @@ func (c *campaign) judgeOffers(s step) {
 		if !lost || !verdicts[r.id].active() && !r.queued() || c.redis.status(r) != "" {
 			continue
 		}
-		available, _ := c.redis.HGet(c.ctx, r.scope.StockKey(), "available").Int64()
-		open := c.redis.HGet(c.ctx, r.scope.MetaKey(), "state").Val() == "ACTIVE"
+		available, _ := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Stock(r.scope), "available").Int64()
+		open := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Meta(r.scope), "state").Val() == "ACTIVE"
 		c.expectf(!open || available == 0, "rebuild: a sold or queued unit is on sale: %s in %s", r.name, r.scope)
 	}
 }

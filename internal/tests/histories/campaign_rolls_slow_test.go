@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -96,7 +97,7 @@ func (c *campaign) rollBesideShopsPause(s step, roll operation) {
 	_, buckets := c.available(v)
 	set := func(state string) {
 		for bucket := range buckets {
-			c.must(c.redis.HSet(c.ctx, v.Scope(bucket).MetaKey(), "state", state).Err())
+			c.must(c.redis.HSet(c.ctx, reservation.DefaultKeyspace.Meta(v.Scope(bucket)), "state", state).Err())
 		}
 	}
 	set("PAUSED")
@@ -156,7 +157,7 @@ func (c *campaign) lockoutForDeclined(s step) (lockout time.Duration, awaitsExpi
 		if !c.declined[r] || r.scope.ActivityID != s.option("activity") {
 			continue
 		}
-		reservedMS, err := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "reserved_at_ms").Int64()
+		reservedMS, err := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "reserved_at_ms").Int64()
 		c.must(err)
 		awaitsExpiry = c.has("table", "own")
 		switch age := time.Since(time.UnixMilli(reservedMS)); {

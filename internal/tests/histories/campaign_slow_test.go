@@ -255,14 +255,14 @@ func eachArticle(do func(*campaign, *article, step)) func(*campaign, step) {
 
 // current is the version that gateways sell.
 func (c *campaign) current(a *article) reservation.VersionID {
-	version, err := c.redis.Get(c.ctx, reservation.CurrentVersionKey(a.activity)).Int64()
+	version, err := c.redis.Get(c.ctx, reservation.DefaultKeyspace.CurrentVersion(a.activity)).Int64()
 	c.must(err)
 	return reservation.VersionID{ActivityID: a.activity, SKUID: a.sku, Version: version}
 }
 
 func (c *campaign) available(v reservation.VersionID) (units, buckets int64) {
 	for ; ; buckets++ {
-		n, err := c.redis.HGet(c.ctx, v.Scope(buckets).StockKey(), "available").Int64()
+		n, err := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Stock(v.Scope(buckets)), "available").Int64()
 		if err != nil {
 			return units, buckets
 		}

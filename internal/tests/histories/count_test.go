@@ -68,7 +68,7 @@ func (w *world) count(reconciliation string) []string {
 		for _, b := range buckets {
 			if b.Version == version {
 				c.countBucket(b, &sums)
-				state := c.redis.HGet(c.ctx, b.MetaKey(), "state").Val()
+				state := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Meta(b.Scope), "state").Val()
 				c.expectf(version == newest || state == "CLOSED", "L2: two versions sell the same units: %s is %s", slotOf(b.Scope), state)
 			}
 		}
@@ -191,7 +191,7 @@ func lives(moves, allowed []int64) int {
 func (c *census) countBucket(b bucket, sums *books) {
 	slot := slotOf(b.Scope)
 	var s stock
-	c.must(c.redis.HGetAll(c.ctx, b.StockKey()).Scan(&s))
+	c.must(c.redis.HGetAll(c.ctx, reservation.DefaultKeyspace.Stock(b.Scope)).Scan(&s))
 	sums.allocated += b.Initial
 	sums.initial += s.Initial
 
@@ -226,7 +226,7 @@ func (c *census) countBucket(b bucket, sums *books) {
 func (c *census) availableBeside(b bucket) (units int64) {
 	for _, other := range c.buckets() {
 		if other.Version == b.Version && other.Bucket != b.Bucket {
-			available, _ := c.redis.HGet(c.ctx, other.StockKey(), "available").Int64()
+			available, _ := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Stock(other.Scope), "available").Int64()
 			units += max(available, 0)
 		}
 	}
@@ -257,8 +257,8 @@ func (c *census) unitsKeptOutOf(b bucket) (units int64) {
 		ID    string
 		Donor int64
 	}](c.world, `SELECT (transfer_id, donor_bucket) FROM seckill.bucket_transfer WHERE activity_version = $1 AND receiver_bucket = $2`, b.Version, b.Bucket) {
-		out, _ := c.redis.HGet(c.ctx, b.VersionID().Scope(t.Donor).TransferKey(t.ID), "amount").Int64()
-		in, _ := c.redis.HGet(c.ctx, b.TransferKey(t.ID), "amount").Int64()
+		out, _ := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Transfer(b.VersionID().Scope(t.Donor), t.ID), "amount").Int64()
+		in, _ := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Transfer(b.Scope, t.ID), "amount").Int64()
 		units += max(out-in, 0)
 	}
 	c.expectf(!c.asks(b.VersionID().Scope(0), "marker"), "L1: a task blames a transfer's record for a damaged stock: %s", slotOf(b.Scope))
@@ -268,15 +268,15 @@ func (c *census) unitsKeptOutOf(b bucket) (units int64) {
 // lostDebitsOf counts the units that a failover put back into a closed bucket after they had arrived elsewhere. Its
 // damaged stock cannot be debited again, and sells nothing.
 func (c *census) lostDebitsOf(b bucket) (units int64) {
-	if c.redis.HGet(c.ctx, b.MetaKey(), "state").Val() != "CLOSED" {
+	if c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Meta(b.Scope), "state").Val() != "CLOSED" {
 		return 0
 	}
 	for _, t := range column[struct {
 		ID       string
 		Receiver int64
 	}](c.world, `SELECT (transfer_id, receiver_bucket) FROM seckill.bucket_transfer WHERE activity_version = $1 AND donor_bucket = $2`, b.Version, b.Bucket) {
-		out, _ := c.redis.HGet(c.ctx, b.TransferKey(t.ID), "amount").Int64()
-		in, _ := c.redis.HGet(c.ctx, b.VersionID().Scope(t.Receiver).TransferKey(t.ID), "amount").Int64()
+		out, _ := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Transfer(b.Scope, t.ID), "amount").Int64()
+		in, _ := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Transfer(b.VersionID().Scope(t.Receiver), t.ID), "amount").Int64()
 		units += max(in-out, 0)
 	}
 	return units
@@ -286,9 +286,9 @@ func (c *census) lostDebitsOf(b bucket) (units int64) {
 // numbers are beyond repair, so there a reservation may be left half way to its release, and an order without a unit.
 func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 	v := c.verdicts[r.id]
-	status := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val()
-	marked := c.redis.Get(c.ctx, r.scope.UserKey(r.user)).Val() == r.id
-	requestLost := status != "" && status != "RELEASED" && !c.redis.HExists(c.ctx, r.scope.RequestKey(r.name), r.name).Val()
+	status := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "status").Val()
+	marked := c.redis.Get(c.ctx, reservation.DefaultKeyspace.User(r.scope, r.user)).Val() == r.id
+	requestLost := status != "" && status != "RELEASED" && !c.redis.HExists(c.ctx, reservation.DefaultKeyspace.Request(r.scope, r.name), r.name).Val()
 	c.excuse(r.scope, requestLost && c.damaged[slotOf(r.scope)] && c.asks(r.scope, "request_result_mismatch"))
 	halfReleased := frozen && v.excluded() && (c.indexed(r) || status != "" && !reservation.Status(status).Terminal())
 	if c.excuse(r.scope, c.indexed(r) && c.waitsForAnOperator(r, status) || halfReleased) {
@@ -320,7 +320,7 @@ func (c *census) holdsUnit(r *purchase, sums *books, frozen bool) bool {
 		return false
 	default:
 		// Only a recount finds one that is in no index and has no request result.
-		closed := c.redis.HGet(c.ctx, r.scope.MetaKey(), "state").Val() == "CLOSED"
+		closed := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Meta(r.scope), "state").Val() == "CLOSED"
 		c.expectf(frozen && closed && requestLost, "L1: a reservation stays undecided: %s is %s, %+v", r.name, status, v)
 		return true
 	}
@@ -336,8 +336,8 @@ func (c *census) waitsForAnOperator(r *purchase, status string) bool {
 // namedByNothing reports whether a confirmed reservation has lost both its order and its request.
 // A reconciliation sees only its unit, and a recount is refused.
 func (c *census) namedByNothing(r *purchase) bool {
-	confirmed := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val() == "ORDER_CREATED"
-	return confirmed && r.orderLost && !c.verdicts[r.id].ordered() && !c.redis.HExists(c.ctx, r.scope.RequestKey(r.name), r.name).Val()
+	confirmed := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "status").Val() == "ORDER_CREATED"
+	return confirmed && r.orderLost && !c.verdicts[r.id].ordered() && !c.redis.HExists(c.ctx, reservation.DefaultKeyspace.Request(r.scope, r.name), r.name).Val()
 }
 
 // holdsUnprovedUnit reports whether the reservation still has its unit, although every key that
@@ -348,7 +348,7 @@ func (c *census) holdsUnprovedUnit(r *purchase) bool {
 
 func (c *census) indexed(r *purchase) bool {
 	return slices.ContainsFunc([]reservation.Index{reservation.SendPending, reservation.ReservationExpiry}, func(index reservation.Index) bool {
-		return c.redis.ZScore(c.ctx, r.scope.IndexKey(index), r.id).Err() == nil
+		return c.redis.ZScore(c.ctx, reservation.DefaultKeyspace.Index(r.scope, index), r.id).Err() == nil
 	})
 }
 

@@ -65,7 +65,7 @@ func (w *world) offersTooMany() bool {
 	shelves := w.shelves()
 	newest, available := shelves[len(shelves)-1], int64(0)
 	for _, scope := range w.scopes(fmt.Sprint("v", newest.Version)) {
-		units, _ := w.redis.HGet(w.ctx, scope.StockKey(), "available").Int64()
+		units, _ := w.redis.HGet(w.ctx, reservation.DefaultKeyspace.Stock(scope), "available").Int64()
 		available += units
 	}
 	return available > newest.free()

@@ -154,9 +154,9 @@ func (m *master) write(cmd redis.Cmder) write {
 	e.returns = frees == "return"
 	lost := e.name == "restore" && e.of != nil && m.status(e.of) == "" && m.holds(e.of) == 0
 	pipe := m.Pipeline()
-	before := pipe.HGet(m.w.ctx, scope.StockKey(), "reserved")
+	before := pipe.HGet(m.w.ctx, reservation.DefaultKeyspace.Stock(scope), "reserved")
 	pipe.Process(m.w.ctx, cmd)
-	after := pipe.HGet(m.w.ctx, scope.StockKey(), "reserved")
+	after := pipe.HGet(m.w.ctx, reservation.DefaultKeyspace.Stock(scope), "reserved")
 	pipe.Exec(m.w.ctx)
 	if cmd.Err() == nil {
 		from, _ := before.Int64()
@@ -230,7 +230,7 @@ func (m *master) movedBy(e write, r *purchase, was string) int64 {
 }
 
 func (m *master) status(r *purchase) string {
-	return m.HGet(m.w.ctx, r.scope.ReservationKey(r.id), "status").Val()
+	return m.HGet(m.w.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "status").Val()
 }
 
 // moves are the changes of reserved that a reservation has made, in the writes in force.

@@ -156,9 +156,9 @@ func (w *world) runbook(t task) history {
 func (w *world) cancelOvertakenOrders(slot string) (steps history) {
 	verdicts := w.verdicts()
 	for _, r := range w.purchases {
-		status := w.redis.HGet(w.ctx, r.scope.ReservationKey(r.id), "status").Val()
+		status := w.redis.HGet(w.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "status").Val()
 		released := status == "RELEASED" || status == "" && r.fenceLostAt > 0
-		newer := w.redis.Get(w.ctx, r.scope.UserKey(r.user)).Val()
+		newer := w.redis.Get(w.ctx, reservation.DefaultKeyspace.User(r.scope, r.user)).Val()
 		if slotOf(r.scope) == slot && released && verdicts[r.id].active() && newer != "" && newer != r.id {
 			steps = append(steps, step{"cancel", r.name})
 		}

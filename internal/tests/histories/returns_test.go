@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // returnMoves join the repertoire in a sale with returns.
@@ -83,7 +85,7 @@ func (c *census) countReturns(b bucket) {
 	}
 	for _, r := range c.purchases {
 		if r.scope == b.Scope && c.verdicts[r.id].cancelled() {
-			status := c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val()
+			status := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "status").Val()
 			c.expectf(status != "ORDER_CREATED", "L2: a cancelled order keeps its unit: %s in %s", r.name, slotOf(r.scope))
 		}
 	}

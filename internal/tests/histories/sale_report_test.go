@@ -60,7 +60,7 @@ type (
 // refusedWithoutTrace counts the refusals whose claim names no version and whose hash is lost.
 func (w *world) refusedWithoutTrace() (n figures.Count) {
 	for _, id := range column[string](w, `SELECT reservation_id FROM seckill.reservation_claim WHERE outcome = 'REJECTED' AND activity_version IS NULL`) {
-		if r := w.purchaseWithID(id); r != nil && w.redis.Exists(w.ctx, r.scope.ReservationKey(id)).Val() == 0 {
+		if r := w.purchaseWithID(id); r != nil && w.redis.Exists(w.ctx, reservation.DefaultKeyspace.Reservation(r.scope, id)).Val() == 0 {
 			n++
 		}
 	}
@@ -74,7 +74,7 @@ func (w *world) ownSaleReport() (total unitCount, buyers buyerCount) {
 		if byVersion[b.Version] == nil {
 			byVersion[b.Version] = &unitCount{}
 		}
-		available, err := w.redis.HGet(w.ctx, b.StockKey(), "available").Int64()
+		available, err := w.redis.HGet(w.ctx, reservation.DefaultKeyspace.Stock(b), "available").Int64()
 		if err != nil { // a roll has not opened it yet
 			available = row[2]
 		}
@@ -126,7 +126,7 @@ func (w *world) onTheirWayTo(b reservation.Scope) (units int64) {
 		ID     string
 		Booked int64
 	}](w, `SELECT (supply_id, booked) FROM seckill.stock_supply WHERE (activity_version, bucket_id, state) = ($1, $2, 'OUT') AND amount > 0`, b.Version, b.Bucket) {
-		moved, _ := w.redis.HGet(w.ctx, b.TransferKey(row.ID), "amount").Int64()
+		moved, _ := w.redis.HGet(w.ctx, reservation.DefaultKeyspace.Transfer(b, row.ID), "amount").Int64()
 		units += row.Booked - moved
 	}
 	return units
@@ -137,7 +137,7 @@ func (w *world) pendingWithdrawal(version int64) (units figures.Count) {
 	for _, row := range column[withdrawal](w, `SELECT (supply_id, activity_version, bucket_id, booked) FROM seckill.stock_supply
 		WHERE (activity_version, state) = ($1, 'OUT') AND amount < 0`, version) {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: version, Bucket: row.Bucket}
-		moved, _ := w.redis.HGet(w.ctx, scope.TransferKey(row.ID), "amount").Int64()
+		moved, _ := w.redis.HGet(w.ctx, reservation.DefaultKeyspace.Transfer(scope, row.ID), "amount").Int64()
 		units += figures.Count(max(row.Units-moved, 0))
 	}
 	return units
@@ -150,9 +150,10 @@ func (w *world) carriedFrom(version int64) figures.Count {
 
 // countPurchase counts a request if it made a reservation of which some trace names the sale.
 func (c *census) countPurchase(r *purchase, placed bool, units *unitCount, buyers *buyerCount) {
-	v, status := c.verdicts[r.id], reservation.Status(c.redis.HGet(c.ctx, r.scope.ReservationKey(r.id), "status").Val())
+	v := c.verdicts[r.id]
+	status := reservation.Status(c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "status").Val())
 	holds := status != "" && status != reservation.StatusReleased || status == "" && c.indexed(r)
-	result, _ := reservation.ParseRequestResult(c.redis.HGet(c.ctx, r.scope.RequestKey(r.name), r.name).Val())
+	result, _ := reservation.ParseRequestResult(c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Request(r.scope, r.name), r.name).Val())
 	traced := result.Accepts(r.id) || result.ReservationID == r.id && result.Status == "ORDER_CANCELLED" || c.indexed(r) || placed && v.excluded()
 	switch {
 	case v.active():

@@ -147,12 +147,12 @@ func (w *world) writeSale(spec sales.Spec) {
 	retention := spec.EndsAt.Add(spec.Retention).UnixMilli()
 	for _, scope := range spec.Scopes() {
 		units := (spec.Total + spec.Buckets - 1 - scope.Bucket) / spec.Buckets
-		w.redis.writeByHand("hset", scope.MetaKey(), "activity_id", activity, "sku_id", sku, "bucket_id", scope.Bucket, "version", scope.Version,
+		w.redis.writeByHand("hset", reservation.DefaultKeyspace.Meta(scope), "activity_id", activity, "sku_id", sku, "bucket_id", scope.Bucket, "version", scope.Version,
 			"state", "ACTIVE", "starts_at_ms", spec.StartsAt.UnixMilli(), "ends_at_ms", spec.EndsAt.UnixMilli(), "retention_until_ms", retention, "schema_version", 1)
-		w.redis.writeByHand("hset", scope.StockKey(), "initial", units, "available", units, "reserved", 0, "released_total", 0)
-		w.redis.writeByHand("pexpireat", scope.MetaKey(), retention)
-		w.redis.writeByHand("pexpireat", scope.StockKey(), retention)
+		w.redis.writeByHand("hset", reservation.DefaultKeyspace.Stock(scope), "initial", units, "available", units, "reserved", 0, "released_total", 0)
+		w.redis.writeByHand("pexpireat", reservation.DefaultKeyspace.Meta(scope), retention)
+		w.redis.writeByHand("pexpireat", reservation.DefaultKeyspace.Stock(scope), retention)
 	}
-	w.redis.writeByHand("set", reservation.CurrentVersionKey(activity), spec.Version)
+	w.redis.writeByHand("set", reservation.DefaultKeyspace.CurrentVersion(activity), spec.Version)
 	w.exec(`INSERT INTO shop.stock VALUES ($1, $2, $3, $4)`, activity, sku, spec.Version, spec.Total)
 }

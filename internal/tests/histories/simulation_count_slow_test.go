@@ -32,7 +32,7 @@ type stockBooks struct {
 
 // followGateways begins the books of a version once gateways sell it.
 func (d *simulation) followGateways() {
-	current, _ := d.redis.Get(d.ctx, reservation.CurrentVersionKey(activity)).Int64()
+	current, _ := d.redis.Get(d.ctx, reservation.DefaultKeyspace.CurrentVersion(activity)).Int64()
 	if current <= d.version {
 		return
 	}
@@ -40,7 +40,7 @@ func (d *simulation) followGateways() {
 	d.closed, d.paidLate = map[string]bool{}, 0
 	for bucket := int64(0); ; bucket++ {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: current, Bucket: bucket}
-		units, err := d.redis.HGet(d.ctx, scope.StockKey(), "initial").Int64()
+		units, err := d.redis.HGet(d.ctx, reservation.DefaultKeyspace.Stock(scope), "initial").Int64()
 		if err != nil {
 			break
 		}
@@ -107,11 +107,12 @@ func (d *simulation) count() tally {
 	pipe := d.redis.Pipeline()
 	var metas, stocks []*redis.MapStringStringCmd
 	for _, scope := range d.onSale {
-		metas, stocks = append(metas, pipe.HGetAll(d.ctx, scope.MetaKey())), append(stocks, pipe.HGetAll(d.ctx, scope.StockKey()))
+		metas = append(metas, pipe.HGetAll(d.ctx, reservation.DefaultKeyspace.Meta(scope)))
+		stocks = append(stocks, pipe.HGetAll(d.ctx, reservation.DefaultKeyspace.Stock(scope)))
 	}
 	statuses := map[*purchase]*redis.StringCmd{}
 	for _, r := range d.purchases {
-		statuses[r] = pipe.HGet(d.ctx, r.scope.ReservationKey(r.id), "status")
+		statuses[r] = pipe.HGet(d.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "status")
 	}
 	pipe.Exec(d.ctx)
 

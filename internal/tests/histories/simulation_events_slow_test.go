@@ -234,8 +234,8 @@ func releaseInRedis(d *simulation, s step) string {
 	cancelled := d.oldest(howMany(s), "CREATED", func(r *purchase) bool { return d.inVersionOnSale(r) && d.redis.status(r) != "" })
 	for _, r := range cancelled {
 		cancelOrder(d.world, step{"cancel", r.name, "restock=1"}, r)
-		d.damage(r.scope, "hincrby", r.scope.StockKey(), "available", 1)
-		d.damage(r.scope, "hincrby", r.scope.StockKey(), "reserved", -1)
+		d.damage(r.scope, "hincrby", reservation.DefaultKeyspace.Stock(r.scope), "available", 1)
+		d.damage(r.scope, "hincrby", reservation.DefaultKeyspace.Stock(r.scope), "reserved", -1)
 	}
 	return some(cancelled)
 }
@@ -304,10 +304,10 @@ func moveEnd(d *simulation, s step) string {
 		})
 	}
 	for _, scope := range d.onSale {
-		d.redis.writeByHand("hset", scope.MetaKey(), "ends_at_ms", ends.UnixMilli())
+		d.redis.writeByHand("hset", reservation.DefaultKeyspace.Meta(scope), "ends_at_ms", ends.UnixMilli())
 		if by > 24*time.Hour {
 			retention := ends.Add(sales.DefaultRetention).UnixMilli()
-			d.redis.writeByHand("hset", scope.MetaKey(), "retention_until_ms", retention)
+			d.redis.writeByHand("hset", reservation.DefaultKeyspace.Meta(scope), "retention_until_ms", retention)
 			for _, key := range d.redis.Keys(d.ctx, "seckill:{"+scope.Tag()+"}:*").Val() {
 				d.redis.writeByHand("pexpireat", key, retention)
 			}
@@ -324,8 +324,8 @@ func openNextVersion(d *simulation, s step) string {
 		return skipped("the shop has no tool, or is busy with this version")
 	}
 	for _, scope := range d.onSale {
-		if d.redis.Exists(d.ctx, scope.MetaKey()).Val() > 0 {
-			d.redis.writeByHand("hset", scope.MetaKey(), "state", "CLOSED")
+		if d.redis.Exists(d.ctx, reservation.DefaultKeyspace.Meta(scope)).Val() > 0 {
+			d.redis.writeByHand("hset", reservation.DefaultKeyspace.Meta(scope), "state", "CLOSED")
 		}
 	}
 	d.writeSale(saleOf(d.version+1, s.number("units"), 1))
@@ -357,7 +357,7 @@ func skipMessages(d *simulation, s step) string {
 
 // revertState puts an open bucket back to PREPARED, in Redis alone.
 func revertState(d *simulation, s step) string {
-	key := d.onSale[0].MetaKey()
+	key := reservation.DefaultKeyspace.Meta(d.onSale[0])
 	change := func(from, to string) bool {
 		if d.redis.HGet(d.ctx, key, "state").Val() != from {
 			return false
@@ -389,7 +389,9 @@ func loseLastPurchase(d *simulation, _ step) string {
 	if at < 0 || !d.inVersionOnSale(r) || r.at.Before(d.lastCommand) || time.Since(r.at) > wave*time.Second {
 		return skipped("it is not the last thing that has happened to the sale")
 	}
-	end := func() string { return d.redis.HGet(d.ctx, r.scope.MetaKey(), "ends_at_ms").Val() }
+	end := func() string {
+		return d.redis.HGet(d.ctx, reservation.DefaultKeyspace.Meta(r.scope), "ends_at_ms").Val()
+	}
 	wanted := end()
 	d.redis.failOver(slot, len(d.redis.log[slot])-at)
 	d.failedOver = append(d.failedOver, r)
@@ -415,11 +417,11 @@ func evictKeys(d *simulation, s step) string {
 // addUnitsByHand raises the stock of the last bucket in Redis alone.
 func addUnitsByHand(d *simulation, s step) string {
 	scope := d.onSale[len(d.onSale)-1]
-	if d.redis.Exists(d.ctx, scope.StockKey()).Val() == 0 {
+	if d.redis.Exists(d.ctx, reservation.DefaultKeyspace.Stock(scope)).Val() == 0 {
 		return skipped("Redis has dropped the sale")
 	}
-	d.damage(scope, "hincrby", scope.StockKey(), "available", howMany(s))
-	d.damage(scope, "hincrby", scope.StockKey(), "initial", howMany(s))
+	d.damage(scope, "hincrby", reservation.DefaultKeyspace.Stock(scope), "available", howMany(s))
+	d.damage(scope, "hincrby", reservation.DefaultKeyspace.Stock(scope), "initial", howMany(s))
 	return slotOf(scope)
 }
 

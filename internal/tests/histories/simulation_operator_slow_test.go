@@ -94,7 +94,7 @@ func (d *simulation) byHand(s step) string {
 // setState pauses or resumes those of the named buckets that are not closed.
 func (d *simulation) setState(name, state string) string {
 	scopes := slices.DeleteFunc(d.scopes(name), func(scope reservation.Scope) bool {
-		return !slices.Contains([]string{"ACTIVE", "PAUSED"}, d.redis.HGet(d.ctx, scope.MetaKey(), "state").Val())
+		return !slices.Contains([]string{"ACTIVE", "PAUSED"}, d.redis.HGet(d.ctx, reservation.DefaultKeyspace.Meta(scope), "state").Val())
 	})
 	if len(scopes) == 0 {
 		return skipped("no such bucket is open")
@@ -301,7 +301,7 @@ func (d *simulation) run(words []string) string {
 		return d.setState(target, "PAUSED")
 	case command == "scope resume":
 		return d.setState(target, "ACTIVE")
-	case command == "scope close" && d.redis.HGet(d.ctx, d.scopes(target)[0].MetaKey(), "state").Val() == "CLOSED":
+	case command == "scope close" && d.redis.HGet(d.ctx, reservation.DefaultKeyspace.Meta(d.scopes(target)[0]), "state").Val() == "CLOSED":
 		return d.byHand(step{"state", target, "to=CLOSED"})
 	case command == "scope unhold":
 		return d.byHand(step{"unhold", target})

@@ -174,7 +174,7 @@ func (d *simulation) awaitsFirstBuyer() bool {
 func (d *simulation) pausedOnPurpose() bool {
 	paused := column[int64](d.world, `SELECT bucket_id FROM seckill.scope WHERE activity_version = $1 AND state = 'PAUSED'`, d.version)
 	return len(paused) > 0 && !d.pausedByRoll() && !slices.ContainsFunc(d.onSale, func(s reservation.Scope) bool {
-		return !d.closed[slotOf(s)] && !slices.Contains(paused, s.Bucket) && d.redis.HGet(d.ctx, s.MetaKey(), "state").Val() != "ACTIVE"
+		return !d.closed[slotOf(s)] && !slices.Contains(paused, s.Bucket) && d.redis.HGet(d.ctx, reservation.DefaultKeyspace.Meta(s), "state").Val() != "ACTIVE"
 	})
 }
 

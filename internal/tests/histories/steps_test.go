@@ -208,14 +208,14 @@ func (w *world) lose(keys string, of ...*purchase) {
 		for _, r := range of {
 			switch key {
 			case "hash":
-				w.damage(r.scope, "del", r.scope.ReservationKey(r.id))
+				w.damage(r.scope, "del", reservation.DefaultKeyspace.Reservation(r.scope, r.id))
 			case "marker":
-				w.damage(r.scope, "del", r.scope.UserKey(r.user))
+				w.damage(r.scope, "del", reservation.DefaultKeyspace.User(r.scope, r.user))
 			case "request":
-				w.damage(r.scope, "del", r.scope.RequestKey(r.name))
+				w.damage(r.scope, "del", reservation.DefaultKeyspace.Request(r.scope, r.name))
 			case "indexes":
-				w.damage(r.scope, "zrem", r.scope.IndexKey(reservation.SendPending), r.id)
-				w.damage(r.scope, "zrem", r.scope.IndexKey(reservation.ReservationExpiry), r.id)
+				w.damage(r.scope, "zrem", reservation.DefaultKeyspace.Index(r.scope, reservation.SendPending), r.id)
+				w.damage(r.scope, "zrem", reservation.DefaultKeyspace.Index(r.scope, reservation.ReservationExpiry), r.id)
 			default:
 				w.t.Errorf("a reservation has no key %q", key)
 			}
@@ -233,12 +233,12 @@ func (w *world) lose(keys string, of ...*purchase) {
 
 // named reports whether Redis has the hash or the request of a reservation.
 func (w *world) named(r *purchase) bool {
-	return w.redis.Exists(w.ctx, r.scope.ReservationKey(r.id)).Val() > 0 ||
-		strings.HasPrefix(w.redis.HGet(w.ctx, r.scope.RequestKey(r.name), r.name).Val(), "0|")
+	return w.redis.Exists(w.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id)).Val() > 0 ||
+		strings.HasPrefix(w.redis.HGet(w.ctx, reservation.DefaultKeyspace.Request(r.scope, r.name), r.name).Val(), "0|")
 }
 
 func miscount(w *world, s step, scopes []reservation.Scope) string {
-	w.damage(scopes[0], "hincrby", scopes[0].StockKey(), s.option("field"), 1)
+	w.damage(scopes[0], "hincrby", reservation.DefaultKeyspace.Stock(scopes[0]), s.option("field"), 1)
 	return "done"
 }
 

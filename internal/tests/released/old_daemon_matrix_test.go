@@ -204,7 +204,7 @@ func (s *mixedShop) sql(statement string) {
 
 func (s *mixedShop) stock() (got stock) {
 	s.t.Helper()
-	s.must(s.redis.HGetAll(s.t.Context(), s.activity.Scope(0).StockKey()).Scan(&got))
+	s.must(s.redis.HGetAll(s.t.Context(), reservation.DefaultKeyspace.Stock(s.activity.Scope(0))).Scan(&got))
 	return got
 }
 

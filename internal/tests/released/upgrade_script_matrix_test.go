@@ -74,7 +74,7 @@ func (v *visit) sell() {
 	defer stop()
 	v.api = api
 	status := func(r reservation.Reservation) reservation.Status {
-		return reservation.Status(v.redis.HGet(v.t.Context(), r.Scope().ReservationKey(r.ID), "status").Val())
+		return reservation.Status(v.redis.HGet(v.t.Context(), reservation.DefaultKeyspace.Reservation(r.Scope(), r.ID), "status").Val())
 	}
 	v.await("the daemon has confirmed one reservation and released the other", func() bool {
 		return status(ordered) == reservation.StatusOrderCreated && status(rejected) == reservation.StatusReleased && v.get(api+"/readyz", nil)
@@ -162,7 +162,7 @@ func (v *visit) decideTasks() {
 func (v *visit) damageStock(units int64) {
 	scope, err := reservation.ParseTag(v.values["$TAG"])
 	v.must(err)
-	v.must(v.redis.HIncrBy(v.t.Context(), scope.StockKey(), "available", units).Err())
+	v.must(v.redis.HIncrBy(v.t.Context(), reservation.DefaultKeyspace.Stock(scope), "available", units).Err())
 }
 
 func (v *visit) moveStock() {

@@ -104,7 +104,7 @@ func TestSoldOutBucketsAreRecheckedByOneScriptEach(t *testing.T) {
 
 		time.Sleep(time.Second)
 		for _, sale := range s.sales {
-			check(s.admin.HSet(s.t.Context(), sale.ScopeOf("").StockKey(), "initial", 520, "available", 500).Err())
+			check(s.admin.HSet(s.t.Context(), reservation.DefaultKeyspace.Stock(sale.ScopeOf("")), "initial", 520, "available", 500).Err())
 		}
 		equal(s, "winners after a restock", s.arrive(s.askOnce, 0, 500).told(client.StateQueued), 500)
 	})
@@ -237,7 +237,7 @@ func TestMarksInACrowdShareConnections(t *testing.T) {
 			}
 			equal(s, "the mark failed", g.MarkEnqueued(s.t.Context(), r, "") != nil, wrong)
 		}, 0, 1500)
-		unmarked := must(s.admin.ZCard(s.t.Context(), s.sales[0].ScopeOf("").IndexKey(reservation.SendPending)).Result())
+		unmarked := must(s.admin.ZCard(s.t.Context(), reservation.DefaultKeyspace.Index(s.sales[0].ScopeOf(""), reservation.SendPending)).Result())
 		equal(s, "unmarked reservations", unmarked, 1005)
 		atMost(s, "connections", s.server.dials.Load(), 15)
 	})

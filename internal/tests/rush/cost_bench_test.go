@@ -18,6 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/benchpage"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -79,7 +80,7 @@ func (c *costs) measure(t *testing.T, rdb *redis.Client, g gateway, sale client.
 	}
 	callers.Wait()
 	redisAfter, gatewayAfter := cpu()
-	sold := must(rdb.HGet(ctx, sale.ScopeOf("").StockKey(), "reserved").Float64())
+	sold := must(rdb.HGet(ctx, reservation.DefaultKeyspace.Stock(sale.ScopeOf("")), "reserved").Float64())
 	if sold < costPurchases/2 {
 		t.Fatalf("only %.0f of %d purchases reached Redis: repeat on an idle machine", sold, costPurchases)
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // sellOut sells the only unit, and returns its winner.
@@ -33,16 +34,16 @@ func TestRetryCheckLeavesAnyRecordToTheScript(t *testing.T) {
 			simulate(t, 1, func(s *shop) {
 				won := s.sellOut()
 				for name, key := range map[string]string{
-					"result":      won.Scope.RequestKey(won.Request.RequestID),
-					"reservation": won.Scope.ReservationKey(won.ReservationID),
-					"user key":    won.Scope.UserKey(won.Request.UserID),
+					"result":      reservation.DefaultKeyspace.Request(won.Scope, won.Request.RequestID),
+					"reservation": reservation.DefaultKeyspace.Reservation(won.Scope, won.ReservationID),
+					"user key":    reservation.DefaultKeyspace.User(won.Scope, won.Request.UserID),
 				} {
 					if name != kept {
 						check(s.admin.Del(s.t.Context(), key).Err())
 					}
 				}
 				if kept == "stock" {
-					check(s.admin.HSet(s.t.Context(), won.Scope.StockKey(), "available", 1, "reserved", 0).Err())
+					check(s.admin.HSet(s.t.Context(), reservation.DefaultKeyspace.Stock(won.Scope), "available", 1, "reserved", 0).Err())
 				}
 				b := s.retryInACrowd(won.Request)
 				equal(s, "told SOLD_OUT", b.state == "SOLD_OUT", kept == "nothing")

@@ -23,5 +23,5 @@ func benchSale(sku string) client.Sale {
 func openBenchSale(t *testing.T, rdb *redis.Client, sale client.Sale, units int64) {
 	t.Helper()
 	saletest.Provision(t, saletest.Scripts(t, rdb), sale.ScopeOf(""), units)
-	check(rdb.Set(t.Context(), reservation.CurrentVersionKey(sale.ActivityID), sale.Version, time.Hour).Err())
+	check(rdb.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(sale.ActivityID), sale.Version, time.Hour).Err())
 }

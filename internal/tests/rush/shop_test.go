@@ -93,13 +93,13 @@ func (s *shop) open(skus, unitsEach int) {
 
 func (s *shop) setMeta(field string, value any) {
 	for _, sale := range s.sales {
-		check(s.admin.HSet(s.t.Context(), sale.ScopeOf("").MetaKey(), field, value).Err())
+		check(s.admin.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(sale.ScopeOf("")), field, value).Err())
 	}
 }
 
 func (s *shop) reserved() (units int) {
 	for _, sale := range s.sales {
-		units += must(s.admin.HGet(s.t.Context(), sale.ScopeOf("").StockKey(), "reserved").Int())
+		units += must(s.admin.HGet(s.t.Context(), reservation.DefaultKeyspace.Stock(sale.ScopeOf("")), "reserved").Int())
 	}
 	return units
 }

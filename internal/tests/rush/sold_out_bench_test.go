@@ -79,10 +79,10 @@ func (c soldOutCrowd) open(t *testing.T, rdb *redis.Client, sale client.Sale) cl
 	for scope := sale.ScopeOf(""); scope.Version <= c.version; scope.Version++ {
 		saletest.Provision(t, saletest.Scripts(t, rdb), scope, slices.Repeat([]int64{1}, c.buckets)...)
 		if scope.Version > 1 {
-			check(rdb.HSet(ctx, scope.MetaKey(), "previous_versions", fmt.Sprint(scope.Version-1, ":", c.buckets)).Err())
+			check(rdb.HSet(ctx, reservation.DefaultKeyspace.Meta(scope), "previous_versions", fmt.Sprint(scope.Version-1, ":", c.buckets)).Err())
 		}
 	}
-	check(rdb.Set(ctx, reservation.CurrentVersionKey(sale.ActivityID), c.version, time.Hour).Err())
+	check(rdb.Set(ctx, reservation.DefaultKeyspace.CurrentVersion(sale.ActivityID), c.version, time.Hour).Err())
 
 	return must(client.NewRedisCatalog(rdb, benchActivity))
 }

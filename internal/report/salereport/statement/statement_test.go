@@ -216,7 +216,8 @@ func TestExcelShowsIdsAsText(t *testing.T) {
 		}
 	}
 	a := example("x")
-	a.SKUs[1].Units.Unexplained, a.SKUs[1].Units.Left = -2, figures.Unknown
+	a.SKUs[1].Units.Unexplained = -2
+	a.SKUs[1].Units.Left = figures.Unknown
 	rows, err := csv.NewReader(strings.NewReader(write(t, statement.Of(a, texts.English, time.UTC), "csv"))).ReadAll()
 	if err != nil {
 		t.Fatal(err)
