@@ -10,7 +10,7 @@
 
   <groupId>seckill</groupId>
   <artifactId>seckill-example</artifactId>
-  <version>1.3.0</version>
+  <version>2.0.0</version>
   <packaging>pom</packaging>
 
   <modules>

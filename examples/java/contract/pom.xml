@@ -4,7 +4,7 @@
   <parent>
     <groupId>seckill</groupId>
     <artifactId>seckill-example</artifactId>
-    <version>1.3.0</version>
+    <version>2.0.0</version>
   </parent>
   <artifactId>seckill-contract</artifactId>
 

@@ -16,11 +16,10 @@ final class JdbcRegistry implements Registry {
     private static final long QUERY_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(55);
     /** Separate from those of ordinary lookups, which made-up SKUs must not delay. */
     private static final int MAX_QUERIES = 2;
-    private static final String UNDEFINED_FUNCTION = "42883";
     /** An unregistered SKU has one row without a version. A standby returns no rows. */
     private static final String QUERY = """
             SELECT activity_id, sku_id, version, buckets, expired, drained_buckets FROM seckill.sale_versions(?, ?)""";
-    /** For a standby, and for the schema of release 0.7.0. */
+    /** For a standby. */
     private static final String FALLBACK_QUERY = """
             SELECT activity, sku, version, buckets, retention_until <= now(), '{}'::bigint[]
             FROM unnest(?, ?) AS asked (activity, sku), seckill.sku_versions(activity, sku) ORDER BY version DESC""";
@@ -78,7 +77,6 @@ final class JdbcRegistry implements Registry {
         return query(FALLBACK_QUERY, skus, false);
     }
 
-    /** Empty if the function does not exist. */
     private Map<Sku, Registration> query(String sql, Set<Sku> skus, boolean certain) throws Redis.Failure {
         try {
             return queries.run(sql, statement -> {
@@ -90,9 +88,6 @@ final class JdbcRegistry implements Registry {
                 }
             });
         } catch (SQLException e) {
-            if (UNDEFINED_FUNCTION.equals(e.getSQLState())) {
-                return Map.of();
-            }
             throw new Redis.Failure("cannot read the registry in PostgreSQL: " + e.getMessage());
         }
     }

@@ -11,10 +11,8 @@ public interface Redis {
     /** HMGET, from the master. A missing field is null. A failed read is never a {@link NoReply}. */
     List<String> fields(String key, String... names) throws Failure;
 
-    /** GET, from the master. A missing key is null. Only {@link Purchases} and the catalogs need it. */
-    default String value(String key) throws Failure {
-        throw new Failure("cannot read " + key + ": implement Redis.value");
-    }
+    /** GET, from the master. A missing key is null. */
+    String value(String key) throws Failure;
 
     /**
      * Whether the node that answers this connection is a master. After a failover, an old connection may lead to a
@@ -45,12 +43,11 @@ public interface Redis {
     }
 
     /**
-     * Makes all calls of the reads on one connection, so that {@link #isMaster} speaks for the others. The default
-     * suits a client with one connection. A client with a pool must borrow one, and pass on a Redis that uses it.
+     * Makes all calls of the reads on one connection, so that {@link #isMaster} speaks for the others. A client with
+     * a pool must borrow one, and pass on a Redis that uses it. A client that reconnects silently must repeat the reads
+     * after a reconnect. Only a client with one fixed connection may return {@code reads.from(this)}.
      */
-    default <T> T onOneConnection(Reads<T> reads) throws Failure {
-        return reads.from(this);
-    }
+    <T> T onOneConnection(Reads<T> reads) throws Failure;
 
     /** Calls that change nothing, and so may be repeated. */
     interface Reads<T> {

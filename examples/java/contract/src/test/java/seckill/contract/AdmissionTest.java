@@ -156,5 +156,15 @@ class AdmissionTest {
         public List<String> fields(String key, String... names) {
             throw new AssertionError("no reservation is replayed");
         }
+
+        @Override
+        public String value(String key) {
+            throw new AssertionError("no catalog is read");
+        }
+
+        @Override
+        public <T> T onOneConnection(Reads<T> reads) throws Failure {
+            return reads.from(this);
+        }
     }
 }

@@ -149,5 +149,15 @@ class CallsTest {
         public List<String> fields(String key, String... names) {
             return Arrays.asList(status, String.valueOf(RESERVED_AT), null);
         }
+
+        @Override
+        public String value(String key) {
+            throw new AssertionError("no catalog is read");
+        }
+
+        @Override
+        public <T> T onOneConnection(Reads<T> reads) throws Failure {
+            return reads.from(this);
+        }
     }
 }

@@ -235,6 +235,11 @@ class DeadEndsTest {
         public String value(String key) {
             return keys.value(key);
         }
+
+        @Override
+        public <T> T onOneConnection(Reads<T> reads) throws Failure {
+            return reads.from(this);
+        }
     }
 
     private static final class FakePostgres implements OrderSource {

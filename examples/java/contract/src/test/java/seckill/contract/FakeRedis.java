@@ -64,4 +64,9 @@ final class FakeRedis implements Redis {
         reads++;
         return values.get(key);
     }
+
+    @Override
+    public <T> T onOneConnection(Reads<T> reads) throws Failure {
+        return reads.from(this);
+    }
 }
