@@ -3,6 +3,7 @@ module github.com/seckill/reconciler
 go 1.26.0
 
 require (
+	github.com/agnivade/levenshtein v1.2.2
 	// Pinned to a commit: v2.1.2 ignores the configured send timeout and the deadline of a write,
 	// and omits the broker name from send requests.
 	github.com/apache/rocketmq-client-go/v2 v2.1.3-0.20251226070945-2173d070fd1b

@@ -23,8 +23,8 @@ func TestEveryNumberFlagIsDecimal(t *testing.T) {
 					t.Errorf("%s --%s %s is %s, %v", cmd.CommandPath(), f.Name, text, f.Value, err)
 				}
 			}
-			for text, want := range map[string]string{"10,000": "write 10000", "-1": "negative"} {
-				if err := f.Value.Set(text); err == nil || !strings.HasSuffix(err.Error(), want) {
+			for text, want := range map[string]string{"10,000": "plain digits", "-1": "negative"} {
+				if err := f.Value.Set(text); err == nil || !strings.Contains(err.Error(), want) {
 					t.Errorf("%s --%s %s: %v, want %q", cmd.CommandPath(), f.Name, text, err, want)
 				}
 			}

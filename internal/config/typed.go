@@ -13,10 +13,11 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/agnivade/levenshtein"
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
-	"golang.org/x/text/unicode/norm"
+	"golang.org/x/text/width"
 )
 
 const maxFile = 16 << 20
@@ -41,150 +42,80 @@ func File(r io.Reader) (string, error) {
 	return text, nil
 }
 
-var (
-	decimal     = regexp.MustCompile(`^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$`)
-	underscored = regexp.MustCompile(`^[+-]?\d+(_\d+)+(\.\d+)?$`)
-	otherBase   = regexp.MustCompile(`^0[xXoObB]`)
-	// wholeFloat leaves out 10.000, which is ten to some and ten thousand to others.
-	wholeFloat = regexp.MustCompile(`^\d+\.00?$|^\d+(\.\d+)?[eE]\+?\d+$`)
-	grouped    = regexp.MustCompile(`^[1-9]\d{0,2}([,.' ]\d{3})+$`)
-	notDigit   = regexp.MustCompile(`\D`)
-	multiples  = strings.NewReplacer("k", "e3", "千", "e3", "w", "e4", "万", "e4")
-)
+var otherBase = regexp.MustCompile(`^0[xXoObB]`)
 
 // Int reads a whole number in any spelling that has only one meaning: 10000, 10_000, 1e4, 10000.0
 // or 0x2710. Leading zeros do not make it octal.
 func Int(text string) (int64, error) {
-	text = withoutUnderscores(text)
+	text = strings.TrimSpace(text)
 	base := 10
 	if otherBase.MatchString(text) {
 		base = 0 // by its prefix
 	}
-	n, err := strconv.ParseInt(text, base, 64)
-	if err == nil {
+	if n, err := strconv.ParseInt(text, base, 64); err == nil {
 		return n, nil
 	}
-	if errors.Is(err, strconv.ErrRange) {
+
+	x, err := Float(text)
+	switch {
+	case err != nil, x != math.Trunc(x), strings.HasSuffix(text, ".000"): // 10.000 is ten to some and ten thousand to others
+		return 0, errors.New("want a whole number in plain digits, such as 10000")
+	case math.Abs(x) >= 1<<53: // a float64 has lost its last digits
 		return 0, errors.New("the number has too many digits")
-	}
-	switch meant, ok := guessNumber(text); {
-	case !ok || meant != math.Trunc(meant):
-		return 0, errors.New("want a whole number in plain digits, such as 100")
-	case wholeFloat.MatchString(text):
-		return int64(meant), nil
 	default:
-		return 0, fmt.Errorf("want a whole number in plain digits: write %.0f", meant)
+		return int64(x), nil
 	}
 }
 
-// Float reads a finite decimal number, or what [Int] reads.
+// Float reads a finite number in Go's notation. Leading zeros do not make it octal.
 func Float(text string) (float64, error) {
-	text = withoutUnderscores(text)
-	if x, err := strconv.ParseFloat(text, 64); err == nil && decimal.MatchString(text) {
+	text = strings.TrimSpace(text)
+	if x, err := strconv.ParseFloat(text, 64); err == nil && !math.IsNaN(x) && !math.IsInf(x, 0) {
 		return x, nil
 	}
-	if n, err := Int(text); err == nil {
+	if n, err := strconv.ParseInt(text, 0, 64); err == nil { // 0x2710
 		return float64(n), nil
 	}
-	if meant, ok := guessNumber(text); ok {
-		return 0, fmt.Errorf("want a number in plain digits: write %s", strconv.FormatFloat(meant, 'f', -1, 64))
-	}
-	return 0, errors.New("want a number without % or a unit, such as 5 or 0.5")
-}
-
-// withoutUnderscores drops the blanks around a number, and the underscores between its digits.
-func withoutUnderscores(text string) string {
-	if text = strings.TrimSpace(text); underscored.MatchString(text) {
-		return strings.ReplaceAll(text, "_", "")
-	}
-	return text
-}
-
-// guessNumber returns what a spelling other than plain digits most likely means.
-func guessNumber(text string) (float64, bool) {
-	text = strings.TrimPrefix(strings.ToLower(plain(text)), "v") // --version v7
-	if otherBase.MatchString(text) {
-		return 0, false
-	}
-	if grouped.MatchString(text) {
-		text = notDigit.ReplaceAllString(text, "")
-	}
-	x, err := strconv.ParseFloat(multiples.Replace(strings.Replace(text, ",", ".", 1)), 64)
-	return x, err == nil && math.Abs(x) < 1<<53
-}
-
-// plain turns full-width characters into ASCII, and drops blanks and quotes around the text.
-func plain(text string) string {
-	return strings.Trim(norm.NFKC.String(text), " \t\r\n\"'“”‘’")
+	return 0, errors.New("want a number in plain digits, without % or a unit, such as 10000 or 0.5")
 }
 
 // Duration reads a duration in Go's notation, such as 90s or 1h30m.
 func Duration(text string) (time.Duration, error) {
-	if d, err := time.ParseDuration(strings.TrimSpace(text)); err == nil {
-		return d, nil
+	d, err := time.ParseDuration(strings.TrimSpace(text))
+	if err != nil {
+		return 0, errors.New("want a duration in ms, s, m or h, such as 90s, 1h30m, or 168h for 7 days")
 	}
-	if meant, ok := guessDuration(text); ok {
-		return 0, fmt.Errorf("want a duration in ms, s, m or h: write %s", meant)
-	}
-	return 0, errors.New("want a duration with its unit, such as 300ms, 3s or 24h")
+	return d, nil
 }
 
-var amountAndUnit = regexp.MustCompile(`^(\d{1,6}(?:\.\d+)?) *(\pL+)$`)
-
-func guessDuration(text string) (string, bool) {
-	parts := amountAndUnit.FindStringSubmatch(plain(text))
-	if parts == nil || parts[2] == "M" { // minutes or months
-		return "", false
-	}
-	amount, _ := strconv.ParseFloat(parts[1], 64) // the pattern admits only numbers
-	unit := "h"
-	switch strings.ToLower(parts[2]) {
-	case "ms", "毫秒":
-		unit = "ms"
-	case "s", "sec", "secs", "second", "seconds", "秒":
-		unit = "s"
-	case "m", "min", "mins", "minute", "minutes", "分", "分钟":
-		unit = "m"
-	case "h", "hr", "hrs", "hour", "hours", "小时":
-	case "d", "day", "days", "天":
-		amount *= 24
-	case "w", "week", "weeks", "周":
-		amount *= 7 * 24
-	default:
-		return "", false
-	}
-	return strconv.FormatFloat(amount, 'f', -1, 32) + unit, true
-}
-
-// yearFirst matches a date with the year first, then a time of day and the rest.
-var yearFirst = regexp.MustCompile(`^(\d{4})[-/.](\d\d?)[-/.](\d\d?)(?:[T ] *(\d\d?):(\d\d)(:\d\d(?:[.,]\d+)?)?)? *(.*)$`)
+var (
+	localLayouts = []string{"2006-1-2T15:04:05", "2006-1-2T15:04", "2006-1-2 15:04:05", "2006-1-2 15:04"}
+	// zoneLayouts are those of RFC 3339, date(1), psql and the console.
+	zoneLayouts = []string{"Z07:00", " Z07:00", "Z0700", " Z0700", "Z07", " Z07", " UTC"}
+)
 
 // TimeIn reads a time with its zone: RFC 3339, also with a blank for the T or without seconds. It reads a day and hour
 // without a zone in the given one, if that is not nil.
 func TimeIn(text string, assumed *time.Location) (time.Time, error) {
-	parts := yearFirst.FindStringSubmatch(strings.ToUpper(plain(text)))
-	if parts == nil {
-		return time.Time{}, errors.New("want now, +10m, or a time with the year first, such as 2026-11-11T20:00:00+08:00")
-	}
-	local := fmt.Sprintf("%s-%02s-%02sT%02s:%02s:%02s", parts[1], parts[2], parts[3], parts[4], parts[5], strings.TrimPrefix(parts[6], ":"))
-	const layout = "2006-01-02T15:04:05"
-	if _, err := time.Parse(layout, local); err != nil {
-		return time.Time{}, errors.New("there is no such day or hour: the order is year-month-day, and midnight is 00:00 of the next day")
-	}
-	zone := parts[7]
-	switch {
-	case zone == "" && assumed != nil && parts[4] != "":
-		return time.ParseInLocation(layout, local, assumed)
-	case zone == "":
-		return time.Time{}, fmt.Errorf("the time has no zone: write %[1]s+08:00 for Beijing time, or %[1]sZ for UTC", local)
-	}
-	for _, zoneLayout := range []string{"Z07:00", "Z0700", "Z07", "UTC"} {
-		// Without a time of day, 2026-11-11-20:00 would be midnight in the zone -20:00.
-		if at, err := time.Parse(layout+zoneLayout, local+zone); err == nil && parts[4] != "" {
+	text = strings.ToUpper(strings.TrimSpace(width.Fold.String(text))) // a Chinese keyboard types 20：00
+
+	for _, local := range localLayouts {
+		if at, err := time.ParseInLocation(local, text, cmp.Or(assumed, time.UTC)); err == nil {
+			if assumed == nil {
+				return time.Time{}, fmt.Errorf("the time has no zone: write %[1]s+08:00 for Beijing time, or %[1]sZ for UTC", at.Format("2006-01-02T15:04:05"))
+			}
 			return at, nil
 		}
+
+		for _, zone := range zoneLayouts {
+			if at, err := time.Parse(local+zone, text); err == nil {
+				return at, nil
+			}
+		}
 	}
-	return time.Time{}, errors.New("want a 24-hour time and its zone as an offset, such as 2026-11-11T20:00:00+08:00")
+
+	return time.Time{}, errors.New("want now, +10m, or a day that exists as year-month-day, a time from 00:00 to 23:59 and its zone as an offset, " +
+		"such as 2026-11-11T20:00:00+08:00")
 }
 
 // Bool reads true or false, also as yes or no, on or off, 1 or 0.
@@ -217,10 +148,10 @@ func Nearest(unknown string, known []string) string {
 	if len(unknown) > longestName {
 		return ""
 	}
-	unknown = strings.ToLower(plain(unknown))
+	unknown = strings.ToLower(unknown)
 	best, least := "", max(2, len(unknown)/3)+1
 	for _, k := range known {
-		if d := distance(unknown, strings.ToLower(k)); d < least {
+		if d := levenshtein.ComputeDistance(unknown, strings.ToLower(k)); d < least {
 			best, least = k, d
 		}
 	}
@@ -233,27 +164,6 @@ func Suggest(unknown string, known []string) string {
 		return "did you mean " + near + "?"
 	}
 	return "use one of " + strings.Join(known, ", ")
-}
-
-// distance is the number of letters to insert, delete or replace (Levenshtein).
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(cost, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
 }
 
 // YAML reads a file of keys and values. The values stay as they were written, because
@@ -377,10 +287,13 @@ func checkTree(n *yaml.Node) error {
 	case n.Style&yaml.TaggedStyle != 0 && !strings.HasPrefix(n.Tag, "!!"), n.Anchor != "" && IsEmpty(n):
 		return fmt.Errorf("line %d: %s", n.Line, needsQuotes)
 	case n.Kind == yaml.MappingNode:
-		rejoinNumbers(n)
 		for pair := range slices.Chunk(n.Content, 2) {
 			if cause := findSlip(pair[0].Value); cause != "" {
 				return fmt.Errorf("line %d: %s", pair[0].Line, cause)
+			}
+			// YAML makes a total of 10 and a key 000 of {total: 10,000}.
+			if _, err := Float(pair[0].Value); err == nil && n.Style == yaml.FlowStyle && IsEmpty(pair[1]) {
+				return fmt.Errorf("line %d: a comma splits a number: write it in plain digits, such as 10000 or 0.5", pair[0].Line)
 			}
 		}
 	}
@@ -390,20 +303,6 @@ func checkTree(n *yaml.Node) error {
 		}
 	}
 	return nil
-}
-
-// rejoinNumbers undoes what YAML makes of {total: 10,000}: a total of 10, and a key 000.
-func rejoinNumbers(mapping *yaml.Node) {
-	var kept []*yaml.Node
-	for pair := range slices.Chunk(mapping.Content, 2) {
-		if last := len(kept) - 1; last > 0 && mapping.Style == yaml.FlowStyle && kept[last].ShortTag() == "!!int" &&
-			decimal.MatchString(pair[0].Value) && IsEmpty(pair[1]) {
-			kept[last].Value += "," + pair[0].Value
-			continue
-		}
-		kept = append(kept, pair...)
-	}
-	mapping.Content = kept
 }
 
 // Zone reads the name of a time zone, or an offset from UTC.

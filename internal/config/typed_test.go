@@ -22,28 +22,29 @@ func check[T any](t *testing.T, read func(string) (T, error), cases map[string]s
 }
 
 func TestInt(t *testing.T) {
+	const plain, long = "!such as 10000", "!too many digits"
 	check(t, Int, map[string]string{
-		"010000": "10000", "08": "8", " 7\r": "7", "-1": "-1",
-		"0x10": "16", "0b11": "3", "0o17": "15", "10_000": "10000", "010_000": "10000", "1e4": "10000", "1.5e3": "1500", "5.0": "5",
-		"1__0": "!such as 100", "_1": "!such as 100", "1.55e1": "!such as 100", "1e30": "!such as 100",
-		"10,000": "!write 10000", "10.000": "!write 10000",
-		"10 000": "!write 10000", "10K": "!write 10000", "1.5万": "!write 15000", "１０": "!write 10",
-		"v7": "!write 7", "2.5": "!such as 100", "1O": "!such as 100", "": "!such as 100", "inf": "!such as 100",
-		"99999999999999999999": "!too many digits",
+		"010000": "10000", "08": "8", " 7\r": "7", "-1": "-1", "9223372036854775807": "9223372036854775807",
+		"0x2710": "10000", "0b11": "3", "0o17": "15", "10_000": "10000", "010_000": "10000", "1e4": "10000", "1.5e3": "1500", "1e+06": "1000000", "5.0": "5",
+		"1__0": plain, "_1": plain, "1.55e1": plain, "10,000": plain, "10.000": plain, "1.200": plain, "10 000": plain, "10k": plain, "1.5万": plain,
+		"１０": plain, "v7": plain, "2.5": plain, "1O": plain, "10/5": plain, "": plain, "inf": plain, "nan": plain,
+		"1e30": long, "99999999999999999999": long, "9_007_199_254_740_993": long,
 	})
 }
 
 func TestFloat(t *testing.T) {
+	const plain = "!such as 10000 or 0.5"
 	check(t, Float, map[string]string{
-		"010": "10", ".5": "0.5", "1e3": "1000", "10_000": "10000", "1_000.5": "1000.5", "0x10": "16",
-		"0,500": "!write 0.5", "5,000": "!write 5000", "NaN": "!0.5", "1e999": "!0.5", "0x1p4": "!0.5",
+		"010": "10", "0_10": "10", ".5": "0.5", "1e3": "1000", "10_000": "10000", "1_000.5": "1000.5", "0x10": "16",
+		"0,500": plain, "5,000": plain, "5%": plain, "NaN": plain, "-Inf": plain, "1e999": plain,
 	})
 }
 
 func TestDuration(t *testing.T) {
+	const units = "!168h for 7 days"
 	check(t, Duration, map[string]string{
-		"010s": "10s", "0": "0s", "1h30m": "1h30m0s",
-		"7d": "!write 168h", "0.1d": "!write 2.4h", "5 min": "!write 5m", "3秒": "!write 3s", "1H": "!write 1h", "1M": "!or 24h", "30": "!or 24h",
+		"010s": "10s", "0": "0s", "1h30m": "1h30m0s", "168h": "168h0m0s",
+		"7d": units, "5 min": units, "3秒": units, "1H": units, "1M": units, "30": units,
 	})
 }
 
@@ -53,11 +54,20 @@ func TestTime(t *testing.T) {
 		at, err := TimeIn(text, nil)
 		return at.UTC().Format(time.RFC3339Nano), err
 	}, map[string]string{
-		noon: noon, "2026-11-01 20:00+08:00": noon, "2026/11/1 20：00：00 +0800": noon, "2026-11-01 07:00:00-05": noon,
+		noon: noon, "2026-11-01t12:00:00z": noon, "2026-11-01 20:00+08:00": noon, "2026-11-1 20：00：00 +0800": noon, "2026-11-01 07:00:00-05": noon,
 		"2026-11-01 12:00 utc": noon, "2026-11-01T12:00:00.25Z": "2026-11-01T12:00:00.25Z",
-		"2026-11-01 20:00": "!2026-11-01T20:00:00Z for UTC", "2026-11-01": "!2026-11-01T00:00:00Z for UTC",
-		"2026-11-31T00:00:00Z": "!next day", "2026-11-01T24:00:00Z": "!next day",
-		"2026-11-01 20:00 CST": example, "2026-11-01 8:00 PM": example, "2026-11-01-20:00": example, "01/11/2026": example,
+		"2026-11-01 20:00": "!2026-11-01T20:00:00Z for UTC", "2026-11-01": example, "2026-11-31T00:00:00Z": example, "2026-11-01T24:00:00Z": example,
+		"2026-11-01 20:00 CST": example, "2026-11-01 8:00 PM": example, "2026-11-01-20:00": example, "01/11/2026": example, "2026/11/01 20:00Z": example,
+	})
+}
+
+func TestOnlyATimeWithoutAZoneIsInTheAssumedOne(t *testing.T) {
+	const noon = "2026-11-01T12:00:00Z"
+	check(t, func(text string) (string, error) {
+		at, err := TimeIn(text, time.FixedZone("Beijing", 8*60*60))
+		return at.UTC().Format(time.RFC3339), err
+	}, map[string]string{
+		"2026-11-01 20:00": noon, "2026-11-01T20:00:00": noon, noon: noon, "2026-11-01 12:00:00 UTC": noon, "2026-11-01 13:00+01:00": noon,
 	})
 }
 

@@ -69,7 +69,7 @@ func TestEveryNumberIsDecimal(t *testing.T) {
 			t.Errorf("%s=10_000 is %s", f.env(), got)
 		}
 		_, err = Load(Options{Search: noFile, Environ: []string{f.env() + "=1,000"}})
-		if err == nil || !strings.HasSuffix(err.Error(), "write 1000") {
+		if err == nil || !strings.Contains(err.Error(), "in plain digits") {
 			t.Errorf("%s=1,000: %v", f.env(), err)
 		}
 	}
@@ -101,10 +101,11 @@ func TestMistakesNameCauseAndRemedy(t *testing.T) {
 		{"redis: {addrs: ['redis://u:hunter2@a:1']}", "want host:port, not a URL"},
 		{"redis: {addrs: [a：1]}", "'：' is a full-width"},
 		{"redis: {addrs: a:1 b:1}", "put a comma between two addresses"},
-		{"scanner: {pass_items: 1,000,000}", "write 1000000"},
-		{"tracing: {sample: 0,5}", "write 0.5"},
+		{"scanner: {pass_items: 1,000,000}", "line 1: a comma splits a number"},
+		{"scanner:\n  pass_items: 1,000", "scanner.pass_items: want a whole number in plain digits"},
+		{"tracing: {sample: 0,5}", "line 1: a comma splits a number"},
 		{"fencer: {max_release: {percent: 5%}}", "without %"},
-		{"purge: {claims_after: 30d}", "write 720h"},
+		{"purge: {claims_after: 30d}", "168h for 7 days"},
 	} {
 		if _, err := loadText(t, c[0]); err == nil || !strings.Contains(err.Error(), c[1]) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, want %q and no password", c[0], err, c[1])
