@@ -345,6 +345,9 @@ func TestDaemonRole(t *testing.T) {
 			if n.Err != nil || len(n.Refused) > 0 {
 				t.Errorf("%s: %v, refused %v", n.Addr, n.Err, n.Refused)
 			}
+			if n.Version == "" || n.Cluster.OK != s.target.Cluster { // CLUSTER INFO has no headings, unlike INFO
+				t.Errorf("%s: version %q, cluster %+v", n.Addr, n.Version, n.Cluster)
+			}
 		}
 		clients, err := redisstore.Open(t.Context(), settings)
 		if err != nil {

@@ -73,20 +73,25 @@ func master() servicehealth.RedisNode {
 }
 
 func TestAWritableReplicaIsAWarning(t *testing.T) {
-	const always = "used_memory:1\r\nmaster_repl_offset:0\r\naof_enabled:1\r\n"
+	type fields = map[string]string
+	always := fields{"used_memory": "1", "master_repl_offset": "0", "aof_enabled": "1"}
 
-	for name, c := range map[string]struct{ info, config, want string }{
-		"the default":                  {"role:master", "yes", "ok"},
-		"a master before its failover": {"role:master", "no", "warning"},
-		"a replica without CONFIG GET": {"role:slave\r\nslave_read_only:0", "", "warning"},
-		"a read-only replica":          {"role:slave\r\nslave_read_only:1", "", "ok"},
-		"a master without CONFIG GET":  {"role:master\r\nconnected_slaves:1", "", "note"},
-		"such a master alone":          {"role:master", "", ""},
-		"a cluster":                    {"role:master\r\ncluster_enabled:1", "no", ""},
+	for name, c := range map[string]struct {
+		info         fields
+		config, want string
+	}{
+		"the default":                  {fields{"role": "master"}, "yes", "ok"},
+		"a master before its failover": {fields{"role": "master"}, "no", "warning"},
+		"a replica without CONFIG GET": {fields{"role": "slave", "slave_read_only": "0"}, "", "warning"},
+		"a read-only replica":          {fields{"role": "slave", "slave_read_only": "1"}, "", "ok"},
+		"a master without CONFIG GET":  {fields{"role": "master", "connected_slaves": "1"}, "", "note"},
+		"such a master alone":          {fields{"role": "master"}, "", ""},
+		"a cluster":                    {fields{"role": "master", "cluster_enabled": "1"}, "no", ""},
 	} {
+		maps.Copy(c.info, always)
 		n := master()
 		n.Config["replica-read-only"] = c.config
-		n.RedisInfo, n.Role, n.Replicas, n.Err = servicehealth.ParseRedisInfo(always + c.info)
+		n.RedisInfo, n.Role, n.Replicas, n.Err = servicehealth.ParseRedisInfo(c.info)
 
 		rows := Redis([]servicehealth.RedisNode{n}, at)
 		got := states(rows)["r1|replica-read-only"]

@@ -37,10 +37,10 @@ func (s *Store) Nodes(ctx context.Context) []reconcile.RedisNode {
 
 func readNode(ctx context.Context, client *redis.Client) reconcile.RedisNode {
 	n := reconcile.RedisNode{Addr: client.Options().Addr, Unread: map[string]string{}}
-	info, err := client.Info(ctx, "replication", "memory", "persistence").Result()
-	if err != nil {
+	info := newInfoCmd(ctx, "info", "replication", "memory", "persistence")
+	if err := client.Process(ctx, info); err != nil {
 		n.Unread["INFO"] = err.Error()
-	} else if err := parseInfo(info, &n); err != nil {
+	} else if err := readInfo(fieldsOf(info), &n); err != nil {
 		n.Unread["INFO"] = err.Error()
 	}
 	readPermissions(ctx, client, &n)
@@ -68,13 +68,7 @@ func readPermissions(ctx context.Context, client *redis.Client, n *reconcile.Red
 	}
 }
 
-func parseInfo(info string, n *reconcile.RedisNode) error {
-	fields := map[string]string{}
-	for line := range strings.Lines(info) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
-			fields[name] = value
-		}
-	}
+func readInfo(fields map[string]string, n *reconcile.RedisNode) error {
 	for _, name := range []string{"role", "connected_slaves", "maxmemory", "maxmemory_policy", "aof_enabled", "aof_last_write_status"} {
 		if fields[name] == "" {
 			return errors.New("INFO names no " + name)

@@ -263,24 +263,23 @@ func (p *Prober) node(ctx context.Context, listed servicehealth.ClusterNode, dep
 		return n
 	}
 	pipe := client.Pipeline()
-	info := pipe.Info(bound, "server", "clients", "memory", "persistence", "stats", "replication", "cpu", "cluster")
+	info := newInfoCmd(bound, "info", "server", "clients", "memory", "persistence", "stats", "replication", "cpu", "cluster")
+	_ = pipe.Process(bound, info) // it only queues the command
 	slow := pipe.SlowLogGet(bound, slowEntries)
 	latency := pipe.Latency(bound)
 	pipeline.Run(bound, pipe)
-	text, err := info.Result()
-	if err != nil {
-		n.Err = err
+	if n.Err = info.Err(); n.Err != nil {
 		return n
 	}
-	if n.RedisInfo, n.Role, n.Replicas, n.Err = servicehealth.ParseRedisInfo(text); n.Err != nil {
+	if n.RedisInfo, n.Role, n.Replicas, n.Err = servicehealth.ParseRedisInfo(fieldsOf(info)); n.Err != nil {
 		return n
 	}
 	readSlow(slow, &n)
 	readLatency(latency, &n)
 	if n.ClusterEnabled {
-		text, err := client.ClusterInfo(bound).Result()
-		refused(&n, "CLUSTER INFO", err)
-		n.Cluster = servicehealth.ParseClusterInfo(text)
+		cluster := newInfoCmd(bound, "cluster", "info")
+		refused(&n, "CLUSTER INFO", client.Process(bound, cluster))
+		n.Cluster = servicehealth.ParseClusterInfo(fieldsOf(cluster))
 	}
 	if depth == Full {
 		readSettings(bound, client, &n)

@@ -10,12 +10,19 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-const info = "# Server\r\nredis_version:7.0.15\r\nrole:master\r\nused_memory:100\r\nmaxmemory:0\r\nevicted_keys:3\r\nmaster_repl_offset:500\r\n" +
-	"connected_slaves:2\r\nslave0:ip=10.0.0.2,port=6379,state=online,offset=480,lag=1\r\nslave1:ip=10.0.0.1,port=6380,state=send_bulk,offset=0,lag=9\r\n" +
-	"aof_enabled:1\r\naof_last_write_status:ok\r\nlatest_fork_usec:1500\r\nused_cpu_sys:1.5\r\nused_cpu_user:2.25\r\n"
+// infoWith returns a master's INFO with one field set.
+func infoWith(name, value string) map[string]string {
+	fields := map[string]string{
+		"redis_version": "7.0.15", "role": "master", "used_memory": "100", "maxmemory": "0", "evicted_keys": "3", "master_repl_offset": "500",
+		"connected_slaves": "2", "slave0": "ip=10.0.0.2,port=6379,state=online,offset=480,lag=1", "slave1": "ip=10.0.0.1,port=6380,state=send_bulk,offset=0,lag=9",
+		"aof_enabled": "1", "aof_last_write_status": "ok", "latest_fork_usec": "1500", "used_cpu_sys": "1.5", "used_cpu_user": "2.25",
+	}
+	fields[name] = value
+	return fields
+}
 
 func TestParseRedisInfo(t *testing.T) {
-	got, role, replicas, err := ParseRedisInfo(info)
+	got, role, replicas, err := ParseRedisInfo(infoWith("role", "master"))
 	if err != nil || role != RoleMaster {
 		t.Fatalf("role %s, %v", role, err)
 	}
@@ -30,11 +37,11 @@ func TestParseRedisInfo(t *testing.T) {
 	if diff := cmp.Diff(behind, replicas); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
 	}
-	limited, _, _, err := ParseRedisInfo(info + "min_slaves_good_slaves:0\r\n")
+	limited, _, _, err := ParseRedisInfo(infoWith("min_slaves_good_slaves", "0"))
 	if err != nil || limited.GoodReplicas != 0 {
 		t.Errorf("min-replicas-to-write is set: %d good replicas, %v", limited.GoodReplicas, err)
 	}
-	for _, bad := range []string{"", "role:master\r\n", info + "evicted_keys:many\r\n", info + "slave2:ip=a,port=1,state=online,offset=x,lag=0\r\n"} {
+	for _, bad := range []map[string]string{nil, {"role": "master"}, infoWith("evicted_keys", "many"), infoWith("slave2", "ip=a,port=1,state=online,offset=x,lag=0")} {
 		if _, _, _, err := ParseRedisInfo(bad); err == nil {
 			t.Errorf("accepted: %q", bad)
 		}

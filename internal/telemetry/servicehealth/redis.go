@@ -121,9 +121,9 @@ type LatencyEvent struct {
 	Max    time.Duration
 }
 
-// ParseRedisInfo reads the reply to INFO. Optional fields that a server lacks are zero.
-func ParseRedisInfo(text string) (info RedisInfo, role string, replicas []RedisReplica, err error) {
-	f := parseFields(text)
+// ParseRedisInfo reads the fields of INFO. Optional fields that a server lacks are zero.
+func ParseRedisInfo(fields map[string]string) (info RedisInfo, role string, replicas []RedisReplica, err error) {
+	f := infoFields{values: fields}
 	for _, name := range []string{"role", "used_memory", "master_repl_offset", "aof_enabled"} {
 		if f.values[name] == "" {
 			return RedisInfo{}, "", nil, errors.New("INFO names no " + name)
@@ -154,16 +154,6 @@ func ParseRedisInfo(text string) (info RedisInfo, role string, replicas []RedisR
 type infoFields struct {
 	values map[string]string
 	err    error
-}
-
-func parseFields(text string) infoFields {
-	f := infoFields{values: map[string]string{}}
-	for line := range strings.Lines(text) {
-		if name, value, ok := strings.Cut(strings.TrimSpace(line), ":"); ok {
-			f.values[name] = value
-		}
-	}
-	return f
 }
 
 func (f *infoFields) number(name string) int64 {
@@ -213,9 +203,9 @@ func (f *infoFields) replicas(masterOffset int64) []RedisReplica {
 	return found
 }
 
-// ParseClusterInfo reads the reply to CLUSTER INFO.
-func ParseClusterInfo(text string) ClusterState {
-	f := parseFields(text)
+// ParseClusterInfo reads the fields of CLUSTER INFO.
+func ParseClusterInfo(fields map[string]string) ClusterState {
+	f := infoFields{values: fields}
 	return ClusterState{
 		Known: f.values["cluster_state"] != "", OK: f.values["cluster_state"] == "ok",
 		SlotsFail:  f.number("cluster_slots_fail") + f.number("cluster_slots_pfail"),
