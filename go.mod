@@ -2,6 +2,8 @@ module github.com/seckill/reconciler
 
 go 1.26.0
 
+toolchain go1.26.12
+
 require (
 	github.com/agnivade/levenshtein v1.2.2
 	// Pinned to a commit: v2.1.2 ignores the configured send timeout and the deadline of a write,

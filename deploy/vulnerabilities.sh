@@ -19,7 +19,7 @@ problem="the program can reach $(wc -l <<<"$found") known vulnerabilities in the
 fixes=$(sed -n 's/^ *Fixed in: .*@\(go[0-9].*\)$/\1/p' <<<"$report" | sort -V)
 if [[ -n $fixes ]]; then
 	newest=$(tail -1 <<<"$fixes")
-	problem+=" $newest fixes $(wc -l <<<"$fixes") of them: run GOTOOLCHAIN=$newest make release."
+	problem+=" $newest fixes $(wc -l <<<"$fixes") of them: name it or a later one as the toolchain in go.mod, and run GOTOOLCHAIN=auto make release."
 else
 	problem+=' No Go release fixes them yet.'
 fi
