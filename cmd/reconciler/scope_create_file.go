@@ -17,14 +17,16 @@ import (
 
 // source is the file that describes a creation, if there is one.
 type source struct {
-	file    string
-	columns skulist.Choice
-	list    skulist.List // set once a SKU list is read
+	file     string
+	encoding skulist.Encoding
+	columns  skulist.Choice
+	list     skulist.List // set once a SKU list is read
 }
 
 func (s *source) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.file, "file", "", "YAML `file` of versions, or CSV file of SKUs (- for standard input)")
+	f.Var(&s.encoding, "encoding", "`encoding` of the CSV file: utf-8, or gbk as Excel saves it on Chinese Windows")
 	f.StringVar(&s.columns.SKU, "sku-column", "", "`column` of the CSV file that holds the SKUs: its header, or its position from 1")
 	f.StringVar(&s.columns.Units, "units-column", "", "`column` that holds the units to sell, or none to give every SKU --total")
 }
@@ -32,10 +34,11 @@ func (s *source) addFlags(cmd *cobra.Command) {
 // requireCreationFlags adds the flag rules that depend on the source of the SKUs: flags, a SKU list, or YAML.
 func requireCreationFlags(cmd *cobra.Command, _ []string) error {
 	flags := cmd.Flags()
-	values := []string{"activity", "version", "starts", "ends", "total", "buckets", "retention", "allow-small", "sku-column", "units-column"}
+	values := []string{"activity", "version", "starts", "ends", "total", "buckets", "retention", "allow-small", "encoding", "sku-column", "units-column"}
 	switch extension := strings.ToLower(filepath.Ext(flags.Lookup("file").Value.String())); {
 	case !flags.Changed("file"):
 		cmd.MarkFlagsRequiredTogether("activity", "sku", "version", "total", "starts", "ends")
+		cmd.MarkFlagsMutuallyExclusive("sku", "encoding")
 		cmd.MarkFlagsMutuallyExclusive("sku", "sku-column")
 		cmd.MarkFlagsMutuallyExclusive("sku", "units-column")
 	case extension == ".yaml" || extension == ".yml":
@@ -75,13 +78,17 @@ func (a *app) readVersions(cmd *cobra.Command, from *source, common sales.Spec) 
 }
 
 func (a *app) readSKUList(in io.Reader, from *source, common sales.Spec, hasTotal bool) ([]sales.Spec, error) {
-	list, err := skulist.Read(in, from.columns)
-	if refused, ok := errors.AsType[*skulist.Error](err); ok && (refused.NeedsChoice || len(list.Columns) > 2 && from.columns == skulist.Choice{}) {
+	list, err := skulist.Read(in, from.encoding, from.columns)
+	refused, ok := errors.AsType[*skulist.Error](err)
+	switch {
+	case ok && refused.NeedsEncoding:
+		return nil, fmt.Errorf("%w\nIf Excel on Chinese Windows saved it, you can pass --encoding gbk instead", err)
+	case ok && (refused.NeedsChoice || (len(list.Columns) > 2 && from.columns == skulist.Choice{})):
 		return nil, fmt.Errorf("%w\nTo choose columns, pass a header or a position to --sku-column and --units-column. With --units-column none, every SKU gets --total", err)
-	}
-	if err != nil {
+	case err != nil:
 		return nil, err
 	}
+
 	var fallback *int64
 	if hasTotal {
 		fallback = &common.Total

@@ -25,8 +25,8 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 		{create + "--version 2 --total 0" + soon, "would not sell (sold out)"},
 		{create + "--version 1 --total 11 --dry-run" + soon, "the next is 2"},
 		{create + "--version 2 --starts 2030-11-11T20:00:00", "the time has no zone"},
-		{create + "--version 2 --ends +1d", "write 24h"},
-		{create + "--retention 7d", "write 168h"},
+		{create + "--version 2 --ends +1d", "in ms, s, m or h"},
+		{create + "--retention 7d", "168h for 7 days"},
 		{create + "000", "write numbers and lists without spaces"},
 		{create + "—version 2", "typographic dash"},
 		{create + "-version 2", "did you mean --version?"},
@@ -38,7 +38,7 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 		{"scope pause $SKU --version 1 --bucket 1", "there is bucket 0"},
 		{"scope list --sku 1,2", `--sku cannot be "1,2"`},
 		{"task approve --kind orphan_member --scope 10001 --reason x", "is not a scope"},
-		{"rebalance --plan --max-units 1,000", "--max-units: rebalance.max_units: want a whole number in plain digits: write 1000"},
+		{"rebalance --plan --max-units 1,000", "--max-units: rebalance.max_units: want a whole number in plain digits"},
 		{"scope craete $SKU", "did you mean create?"},
 		{"task show 99", "see reconciler task list"},
 		{"reconcile --activity y", "see reconciler scope list"},
@@ -138,6 +138,22 @@ func TestATerminalAsksAboutAnotherColumnOfNumbers(t *testing.T) {
 	if x = s.onTerminal(append(create, "--units-column", "Kontingent")...); x.exits() != exitDone {
 		t.Error(x.screen())
 	}
+	s.wantStock(reservation.Scope{ActivityID: s.scope.ActivityID, SKUID: "cap", Version: 1}, "ACTIVE", 100, 0)
+}
+
+func TestAGBKListNeedsItsEncoding(t *testing.T) {
+	t.Parallel()
+	s := newOwnShop(t, 1)
+	file := filepath.Join(t.TempDir(), "skus.csv")
+	if err := os.WriteFile(file, []byte("SKU,Stock,\xc3\xeb\xc9\xb1\xbf\xe2\xb4\xe6\r\ncap,5000,100\r\n"), 0o600); err != nil { // 秒杀库存
+		t.Fatal(err)
+	}
+	create := "scope create $ACTIVITY --version 1 --starts now --ends +1h --file " + file
+
+	s.run(exitFailed, create, "not encoded in UTF-8", "--encoding gbk")
+	s.run(exitFailed, create+" --encoding big5", "want utf-8 or gbk")
+	s.run(exitDone, create+" --encoding GBK", "秒杀库存")
+
 	s.wantStock(reservation.Scope{ActivityID: s.scope.ActivityID, SKUID: "cap", Version: 1}, "ACTIVE", 100, 0)
 }
 

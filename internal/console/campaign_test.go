@@ -1,6 +1,8 @@
 package console_test
 
 import (
+	"slices"
+
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -22,7 +24,7 @@ func (s *shop) count(query string, args ...any) int {
 
 // marked lists the fields that a page marks as wrong.
 func marked(page string) (names []string) {
-	for _, n := range append(elements(page, "input"), elements(page, "textarea")...) {
+	for _, n := range slices.Concat(elements(page, "input"), elements(page, "textarea"), elements(page, "select")) {
 		if attribute(n, "aria-invalid") == "true" {
 			names = append(names, attribute(n, "name"))
 		}

@@ -24,17 +24,27 @@ func readSKUs(f *form) skulist.List {
 		defer func() { _ = upload.Close() }() // it was only read
 		field, in = "file", upload
 	}
-	list, err := skulist.Read(in, skulist.Choice{SKU: f.text("sku_column"), Units: f.text("units_column")})
+
+	var encoding skulist.Encoding
+	f.check("encoding", nil, encoding.Set(cmp.Or(f.text("encoding"), string(skulist.UTF8))))
+
+	list, err := skulist.Read(in, encoding, skulist.Choice{SKU: f.text("sku_column"), Units: f.text("units_column")})
 	if len(list.Items) > mostSKUsAtOnce {
 		err = fmt.Errorf("name 1 to %d SKUs; `reconciler scope create --file` takes more", mostSKUsAtOnce)
 	}
 	if field == "file" {
 		carryUpload(f, list)
 	}
-	if refused, ok := errors.AsType[*skulist.Error](err); ok && refused.NeedsChoice {
+
+	refused, ok := errors.AsType[*skulist.Error](err)
+	switch {
+	case ok && refused.NeedsChoice:
 		field = "sku_column, units_column"
+	case ok && refused.NeedsEncoding:
+		field = "encoding"
 	}
 	f.check(field, nil, err)
+
 	var fallback *int64
 	if f.text("total") != "" && slices.ContainsFunc(list.Items, func(item skulist.Item) bool { return !item.HasUnits }) {
 		fallback = new(f.number("total", ""))

@@ -4,6 +4,7 @@ package console_test
 
 import (
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -28,6 +29,35 @@ func TestSKUsAreUploaded(t *testing.T) {
 	reads(t, v.press(page, "create", ""), "Change applied")
 	if s.count(`shop.stock WHERE (sku_id, total) IN (('a', 70), ('b', 20))`) != 2 || s.count(`shop.stock`) != 3 {
 		t.Error("the stock differs from the preview")
+	}
+}
+
+func TestAGBKListNeedsItsEncoding(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, asOperator(t))
+	const sheet = "SKU,Stock,\xc3\xeb\xc9\xb1\xbf\xe2\xb4\xe6\r\na,5000,70\r\n" // 秒杀库存
+	v, api := s.browser(changeToken), s.program(changeToken)
+
+	status, page := v.upload(newSale(s, "", "7"), sheet)
+	reads(t, page, "not encoded in UTF-8", "select GBK")
+	if status != http.StatusBadRequest || !slices.Equal(marked(page), []string{"encoding"}) {
+		t.Errorf("%d, and %v is marked", status, marked(page))
+	}
+
+	_, page = v.upload(newSale(s, "", "7").with("encoding", "gbk"), sheet)
+	if !strings.Contains(page, `value="gbk" selected`) {
+		t.Error("the preview forgets the choice")
+	}
+	reads(t, v.press(page, "create", ""), "Change applied", `70 units from column "秒杀库存"`)
+
+	api.answers("/scopes", newSale(s, sheet, "7"), http.StatusBadRequest, "column 3 is unreadable", "to UTF-8")
+	api.answers("/scopes", newSale(s, sheet, "7").with("sku_column", "1").with("units_column", "3"), http.StatusOK, "total_units:70")
+
+	for language, want := range map[string]bool{"en": false, "zh-Hans": true} {
+		_, page, _ := v.post("/language", url.Values{"language": {language}, "next": {"/scopes/new"}})
+		if got := strings.Contains(page, `value="gbk" selected`); got != want {
+			t.Errorf("%s preselects GBK: %t", language, got)
+		}
 	}
 }
 

@@ -1661,8 +1661,19 @@ list.quotes:
   en: 'line {line} ({text}): a quotation mark is not closed or is misplaced. Remove it, or save the sheet as CSV again.'
   zh: 第 {line} 行（{text}）：引号未闭合或位置有误。请删除该引号，或重新另存为 CSV。
 list.not_text:
-  en: The file is not text. Save it as CSV.
-  zh: 该文件不是文本文件。请另存为 CSV。
+  en: The file is not text, or is UTF-16 without a byte order mark. Save the sheet as "CSV UTF-8".
+  zh: 该文件不是文本文件，或是没有字节顺序标记（BOM）的 UTF-16 文件。请将表格另存为“CSV UTF-8”。
+list.not_utf8:
+  en: The file is not encoded in UTF-8. Save the sheet as "CSV UTF-8".
+  zh: 该文件不是 UTF-8 编码。请将表格另存为“CSV UTF-8”。
+list.not_gbk:
+  en: The file is encoded neither in UTF-8 nor in GBK. Save the sheet as "CSV UTF-8".
+  zh: 该文件既不是 UTF-8 编码，也不是 GBK 编码。请将表格另存为“CSV UTF-8”。
+list.garbled_header:
+  en: >-
+    The header of column {column} is unreadable, because the text was read in the wrong encoding. Excel on Chinese Windows saves GBK.
+    Convert the original file to UTF-8, or choose both columns.
+  zh: 第 {column} 列的表头是乱码，因为读取文本时用错了编码。中文版 Windows 上的 Excel 保存的是 GBK。请将原文件转换为 UTF-8，或手动选择这两列。
 list.too_large:
   en: The list is larger than {mib} MiB. Delete all columns except SKU and units, or split it.
   zh: 清单超过 {mib} MiB。请只保留 SKU 和数量两列，或拆分清单。

@@ -2,6 +2,8 @@ package skulist
 
 import (
 	"slices"
+	"strings"
+	"unicode"
 
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -15,6 +17,13 @@ const (
 // chooseColumns applies the user's choice and detects the rest. One error names everything that is left to choose.
 func (l *List) chooseColumns(choice Choice, delimiter rune) error {
 	all := columnSet(l.Columns)
+
+	// JSON turns the bytes of a GBK file into U+FFFD. Such a header may have named the sale's quota.
+	garbled := all.where(func(c Column) bool { return strings.ContainsRune(c.Name, unicode.ReplacementChar) })
+	if len(garbled) > 0 && (choice.SKU == "" || choice.Units == "") {
+		return &Error{Problems: []texts.Text{texts.Say("list.garbled_header", "column", garbled[0].Position)}, NeedsChoice: true}
+	}
+
 	var skuProblem, unitsProblem texts.Text
 	l.SKUColumn, skuProblem = all.find(choice.SKU)
 	if choice.Units != NoUnits {

@@ -14,7 +14,7 @@ import (
 
 // outcome says whether a sheet needs a choice, is doubted, or is read without a question.
 func outcome(text string) string {
-	list, err := skulist.Read(strings.NewReader(text), skulist.Choice{})
+	list, err := skulist.Read(strings.NewReader(text), skulist.UTF8, skulist.Choice{})
 	switch refused, ok := errors.AsType[*skulist.Error](err); {
 	case ok && refused.NeedsChoice:
 		return "choose"
@@ -119,7 +119,7 @@ func TestShopExports(t *testing.T) {
 func TestASKUThatIsReadAsTheHeaderIsNamed(t *testing.T) {
 	t.Parallel()
 	for first, want := range map[string]int{"A1": 1, "red-tee": 1, "Artikel": 0, "seller-sku": 0} {
-		list, err := skulist.Read(strings.NewReader(first+",Tee\nA2,Cap"), skulist.Choice{SKU: "1", Units: skulist.NoUnits})
+		list, err := skulist.Read(strings.NewReader(first+",Tee\nA2,Cap"), skulist.UTF8, skulist.Choice{SKU: "1", Units: skulist.NoUnits})
 		if err != nil || len(list.Warnings) != want {
 			t.Errorf("%s: %v, %v", first, list.Warnings, err)
 		}
@@ -178,7 +178,7 @@ func TestSuspectIDs(t *testing.T) {
 		"":        "88000 100000 6901234567890 1234567890123456 0017 20260301",
 	} {
 		for id := range strings.FieldsSeq(ids) {
-			list, err := skulist.Read(strings.NewReader(id+"\n88001\n88002"), skulist.Choice{})
+			list, err := skulist.Read(strings.NewReader(id+"\n88001\n88002"), skulist.UTF8, skulist.Choice{})
 			if got := texts.Sentences(list.Warnings...).EN; err != nil || !strings.Contains(got, want) || want == "" && got != "" {
 				t.Errorf("%s: %q, %v; want %q", id, got, err, want)
 			}

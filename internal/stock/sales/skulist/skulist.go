@@ -58,8 +58,9 @@ func (l *List) Summary() texts.Text {
 
 // Error lists the first problems of a list.
 type Error struct {
-	Problems    []texts.Text
-	NeedsChoice bool // a [Choice] solves them
+	Problems      []texts.Text
+	NeedsChoice   bool // a [Choice] solves them
+	NeedsEncoding bool // [GBK] may solve them
 }
 
 func (e *Error) Error() string {
@@ -80,8 +81,8 @@ func rowProblem(line int, sku string, why texts.Text) texts.Text {
 func quote(cell string) string { return fmt.Sprintf("%.60q", cell) }
 
 // Read parses a list of at least one SKU. Invalid content gives an [*Error], and a list with only its source and the columns to choose from.
-func Read(r io.Reader, choice Choice) (List, error) {
-	text, err := decode(r)
+func Read(r io.Reader, encoding Encoding, choice Choice) (List, error) {
+	text, err := decode(r, encoding)
 	if err != nil {
 		return List{}, err
 	}

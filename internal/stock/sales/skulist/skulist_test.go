@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/japanese"
 	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/traditionalchinese"
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/seckill/reconciler/internal/stock/sales/skulist"
@@ -19,7 +23,14 @@ import (
 func read(text string) (string, error) { return readColumns(text, skulist.Choice{}) }
 
 func readColumns(text string, choice skulist.Choice) (string, error) {
-	list, err := skulist.Read(strings.NewReader(text), choice)
+	return itemsOf(skulist.Read(strings.NewReader(text), skulist.UTF8, choice))
+}
+
+func readAs(text string, chosen skulist.Encoding) (string, error) {
+	return itemsOf(skulist.Read(strings.NewReader(text), chosen, skulist.Choice{}))
+}
+
+func itemsOf(list skulist.List, err error) (string, error) {
 	if err == nil {
 		err = list.FillUnits(new(int64(50)))
 	}
@@ -62,6 +73,7 @@ var accepted = []struct{ name, text, want string }{
 	{"no variants", "Product ID,Variant ID,Qty\na,,9", "a=9"},
 	{"a known quota beats Units", "SKU,Units,Sale qty\na,900,9", "a=9"},
 	{"a small limit is per buyer", "SKU,stock,seckill_limit\na,9,2", "a=9"},
+	{"a garbled name", "SKU,Name,Qty\na,\ufffd,9", "a=9"},
 	{"bare sum", "a\t100\nb\t20\n\t120\n", "a=100 b=20"},
 	{"subtotals", "a,1\nSubtotal,1\nb,2\nSubtotal,2\nGrand total:,3", "a=1 b=2"},
 	{"repeated header", "SKU,qty\na,1\nSKU,qty\nb,2", "a=1 b=2"},
@@ -103,6 +115,7 @@ var refused = []struct{ name, text, want string }{
 	{"unclosed quote", "SKU,qty,name\na,1,5\" disk\nb,2,\"x\nc,3,y", "line 3"},
 	{"line after a multiline cell", "SKU,name,qty\na,\"x\ny\",1\nb,z,#N/A", `line 4, SKU "b"`},
 	{"many problems", strings.Repeat("?\n", 99), "from line 11 on"},
+	{"GBK that was sent as JSON", "SKU,Stock,\ufffd\ufffd\u0271\ufffd\na,5000,100", "column 3 is unreadable"},
 	{"workbook", "PK\x03\x04", ".xlsx workbook. Save it as CSV"},
 }
 
@@ -120,22 +133,74 @@ func TestRead(t *testing.T) {
 	}
 }
 
+func encode(t *testing.T, e encoding.Encoding, text string) string {
+	t.Helper()
+	encoded, err := e.NewEncoder().String(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return encoded
+}
+
+// Unicode is read whatever the choice, and GBK if it is chosen. Every other file is refused with its cause.
 func TestEncodings(t *testing.T) {
 	t.Parallel()
-	for _, e := range []encoding.Encoding{
-		unicode.UTF8, unicode.UTF8BOM, simplifiedchinese.GBK,
-		unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-		unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
-	} {
-		for _, delimiter := range []string{",", ";", "\t"} {
-			text, err := e.NewEncoder().String(strings.ReplaceAll("双十一,,\r\n商品编码,名称,数量（件）\r\n0017,手机,100\r\n合计,,100\r\n", ",", delimiter))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got, err := read(text); got != "0017=100" {
-				t.Errorf("%v with %q: %q, %v", e, delimiter, got, err)
+	const items, notUTF8, noBOM = "0017=100", "not encoded in UTF-8", "without a byte order mark"
+	files := []struct {
+		saved         encoding.Encoding
+		asUTF8, asGBK string
+	}{
+		{unicode.UTF8, items, items},
+		{unicode.UTF8BOM, items, items},
+		{unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), items, items},
+		{unicode.UTF16(unicode.BigEndian, unicode.UseBOM), items, items},
+		{simplifiedchinese.GBK, notUTF8, items},
+		{unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), noBOM, noBOM},
+		{unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), noBOM, noBOM},
+	}
+	sheets := []string{
+		"双十一,,\r\n商品编码,名称,数量（件）\r\n0017,手机,100\r\n合计,,100\r\n",
+		"货号,库存\r\n0017,100",
+		"SKU,Stock,秒杀库存\r\n0017,5000,100", // with garbled headers, this would sell 5,000
+	}
+
+	for _, file := range files {
+		for _, sheet := range sheets {
+			for _, delimiter := range []string{",", ";", "\t"} {
+				text := encode(t, file.saved, strings.ReplaceAll(sheet, ",", delimiter))
+				for chosen, want := range map[skulist.Encoding]string{skulist.UTF8: file.asUTF8, skulist.GBK: file.asGBK} {
+					got, err := readAs(text, chosen)
+					refusal, _ := errors.AsType[*skulist.Error](err)
+					if got != want && (refusal == nil || !strings.Contains(err.Error(), want) || refusal.NeedsEncoding != (want == notUTF8)) {
+						t.Errorf("%q in %v, read as %s: %q, %v; want %q", sheet, file.saved, chosen, got, err, want)
+					}
+				}
 			}
 		}
+	}
+}
+
+// Whatever character of another encoding stands in or beside an id, choosing GBK gives the right item or none.
+func TestAWrongEncodingChangesNoID(t *testing.T) {
+	t.Parallel()
+	for saved, characters := range map[encoding.Encoding]string{
+		charmap.Windows1252:     "éß€–\u00a0",
+		traditionalchinese.Big5: "數量許功\u3000",
+		japanese.ShiftJIS:       "ソ表ｱコ\u3000",
+	} {
+		for _, character := range characters {
+			for _, row := range []string{"?,A1,20", "x?,A1,20", "x,?A1,20", "x,A?1,20", "x,A1?,20", "x,A1,?20", "x,A1,2?0"} {
+				sheet := "Name,SKU,Qty\n" + strings.ReplaceAll(row, "?", string(character))
+				want, _ := read(sheet)
+				if got, err := readAs(encode(t, saved, sheet), skulist.GBK); err == nil && got != want {
+					t.Errorf("%q in %v: %q, want %q", sheet, saved, got, want)
+				}
+			}
+		}
+	}
+
+	if _, err := readAs("Name,SKU,Qty\nCaf\xe9,A1,20", skulist.GBK); !strings.Contains(fmt.Sprint(err), "neither in UTF-8 nor in GBK") {
+		t.Errorf("Windows-1252: %v", err)
 	}
 }
 
@@ -152,7 +217,7 @@ func TestSizeLimit(t *testing.T) {
 
 func TestNotesAndMissingUnits(t *testing.T) {
 	t.Parallel()
-	list, err := skulist.Read(strings.NewReader("Autumn sale\nSKU,starts,qty\n88001.0,20:00,1\nb,21:00,\nTotal,,1"), skulist.Choice{})
+	list, err := skulist.Read(strings.NewReader("Autumn sale\nSKU,starts,qty\n88001.0,20:00,1\nb,21:00,\nTotal,,1"), skulist.UTF8, skulist.Choice{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,10 +237,17 @@ func TestNotesAndMissingUnits(t *testing.T) {
 // Any input is either refused with a reason, or yields valid, distinct SKUs that survive the console's confirmation form.
 func FuzzRead(f *testing.F) {
 	for _, c := range append(accepted, refused...) {
-		f.Add(c.text)
+		f.Add(c.text, false)
 	}
-	f.Fuzz(func(t *testing.T, text string) {
-		list, err := skulist.Read(strings.NewReader(text), skulist.Choice{})
+	f.Add("SKU,\xbf\xe2\xb4\xe6\na,1", true)
+
+	f.Fuzz(func(t *testing.T, text string, gbk bool) {
+		chosen := skulist.UTF8
+		if gbk {
+			chosen = skulist.GBK
+		}
+
+		list, err := skulist.Read(strings.NewReader(text), chosen, skulist.Choice{})
 		if err != nil {
 			if _, explained := errors.AsType[*skulist.Error](err); !explained || err.Error() == "" {
 				t.Fatalf("unexplained error: %v", err)
@@ -189,9 +261,13 @@ func FuzzRead(f *testing.F) {
 			}
 			seen[item.SKU] = true
 		}
-		want, _ := read(text)
+
+		want, _ := readAs(text, chosen)
 		if got, err := read(list.Text()); got != want || err != nil {
 			t.Errorf("%q reads as %q, %v; want %q", list.Text(), got, err, want)
+		}
+		if !utf8.ValidString(list.Source) {
+			t.Errorf("the console cannot carry %q", list.Source)
 		}
 	})
 }
