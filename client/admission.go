@@ -110,7 +110,7 @@ func (a *admission) enter(w *waiter, address string) *flight {
 	q.node.recent.add(now)
 	ordinary := q.node.limit.arrive(now)
 	list, needsScript := &q.fresh, !q.sharing(now) && (ordinary || !q.awaitsRecheck(0))
-	if w.answer.Request.Retry {
+	if !w.answer.Request.FirstAttempt {
 		list, needsScript = a.retryList(w, now)
 	}
 	switch {
@@ -181,7 +181,7 @@ func (a *admission) answerLocally(w *waiter, now time.Duration) bool {
 	switch {
 	case w.ctx.Err() != nil:
 		w.answer.Err = w.busy(KindCanceled, context.Cause(w.ctx))
-	case !w.answer.Request.Retry && w.scope.hint.unexpired(now):
+	case w.answer.Request.FirstAttempt && w.scope.hint.unexpired(now):
 		a.g.answerSoldOut(w.try)
 	default:
 		return false

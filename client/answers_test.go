@@ -153,7 +153,7 @@ func (s *sale) wantLookup(g *client.Gateway, buyer string, want client.State, wh
 func (s *sale) wantRetry(g *client.Gateway, buyer string, want client.State, when ...any) client.Result {
 	s.t.Helper()
 	click := s.click(buyer)
-	click.Retry = true
+	click.FirstAttempt = false
 	r, err := g.Reserve(s.t.Context(), click)
 	if got := heard(r.State(), err); got != want {
 		s.t.Errorf("%v: the retry hears %s (%v), want %s", when, got, err, want)

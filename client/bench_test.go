@@ -170,7 +170,7 @@ func (l load) open(t *testing.T, addrs []string, n int) (r *row, units int64) {
 	r.nodes, r.workers, r.askAgain = l.nodes, workers, benchAgain
 	r.click = func(i int) client.Request {
 		userID, id := l.click(i, n)
-		return client.Request{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: userID, RequestID: id}
+		return client.Request{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: userID, RequestID: id, FirstAttempt: true}
 	}
 	r.more = func(i int) bool { return i < l.warm }
 	r.run(t.Context())

@@ -101,7 +101,7 @@ func TestRedisCatalogChangesItsKeyAtARoll(t *testing.T) {
 	g := gateway(changed)
 
 	retry := s.click("alice")
-	retry.Retry = true
+	retry.FirstAttempt = false
 	if r, err := g.Reserve(t.Context(), retry); err != nil || r.ReservationID != won.ReservationID {
 		t.Errorf("the winner's retry: reservation %q, want %q; %v", r.ReservationID, won.ReservationID, err)
 	}

@@ -158,7 +158,7 @@ func (c *crowd) told(a ask, r client.Result, err error, start time.Time) {
 		}
 		c.kinds[busy.Kind]++
 		c.buckets[r.Scope.Bucket].busy++
-		a.request.Retry = true
+		a.request.FirstAttempt = false
 		c.later = append(c.later, ask{a.request, now.Add(c.askAgain)})
 		return
 	}

@@ -111,5 +111,5 @@ func (g *Gateway) confirmRefusal(ctx context.Context, t *try) {
 func (g *Gateway) needsConfirmation(t *try) bool {
 	a := t.answer
 	refused := a.Err == nil && !a.Local && a.Code != lua.ReserveAccepted
-	return a.Request.Retry && refused && (a.Replay || a.Code != lua.ReserveSoldOut) && g.mayLagBehind()
+	return !a.Request.FirstAttempt && refused && (a.Replay || a.Code != lua.ReserveSoldOut) && g.mayLagBehind()
 }

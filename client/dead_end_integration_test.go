@@ -145,7 +145,7 @@ func TestASkippedSearchProvesNothing(t *testing.T) {
 	s.makeCurrent(100) // two searches use up the budget
 	g := s.newGateway(s.consumer)
 	for i := range 3 {
-		_, _ = g.Reserve(t.Context(), client.Request{ActivityID: s.ActivityID, SKUID: fmt.Sprint("made-up-", i), UserID: "u", RequestID: "q"})
+		_, _ = g.Reserve(t.Context(), client.Request{ActivityID: s.ActivityID, SKUID: fmt.Sprint("made-up-", i), UserID: "u", RequestID: "q", FirstAttempt: true})
 	}
 	s.want(g, "queued", client.StateQueued, client.StateQueued)
 }
@@ -309,7 +309,7 @@ func TestDeadEndsTakeNoLookupSlot(t *testing.T) {
 	}}})
 	var typo sync.WaitGroup
 	typo.Go(func() {
-		_, _ = g.Reserve(t.Context(), client.Request{ActivityID: s.ActivityID, SKUID: "typo", UserID: "u", RequestID: "q"})
+		_, _ = g.Reserve(t.Context(), client.Request{ActivityID: s.ActivityID, SKUID: "typo", UserID: "u", RequestID: "q", FirstAttempt: true})
 	})
 	<-asked
 	s.wantLookup(g, "bob", nothing)
@@ -328,7 +328,7 @@ func TestDeadEndsNeitherPileUpNorDelayASale(t *testing.T) {
 	var answered atomic.Int64
 	for i := range buyers {
 		crowd.Go(func() {
-			_, _ = g.Reserve(t.Context(), client.Request{ActivityID: s.ActivityID, SKUID: fmt.Sprint("made-up-", i), UserID: "u", RequestID: "q"})
+			_, _ = g.Reserve(t.Context(), client.Request{ActivityID: s.ActivityID, SKUID: fmt.Sprint("made-up-", i), UserID: "u", RequestID: "q", FirstAttempt: true})
 			answered.Add(1)
 		})
 	}

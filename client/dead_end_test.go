@@ -69,7 +69,7 @@ func (s *soldShop) loseSale() {
 func (s *sale) want(g *client.Gateway, buyer string, purchase, lookup client.State, when ...any) {
 	s.t.Helper()
 	ctx, first, retry := s.t.Context(), s.click(buyer), s.click(buyer)
-	retry.Retry = true
+	retry.FirstAttempt = false
 	reserve := func(r client.Request) client.State {
 		result, err := g.Reserve(ctx, r)
 		if err == nil && (result.Local || result.Unsent()) {

@@ -26,9 +26,9 @@
 // A request that has waited for [Options].QueueWait is shed: it fails with [KindOverloaded], and has reserved nothing.
 // The wait should exceed the time that the stock takes to sell out, so set it to five seconds for a large sale.
 //
-// Set [Request].Retry whenever a request_id may have been sent before. Such a request is refused only after Redis has
-// shown that it holds no unit in any version that the source knows. So a winner who retries hears that they won, also
-// after a roll.
+// Every request counts as a retry unless [Request].FirstAttempt is set. A retry is refused only after Redis has shown
+// that it holds no unit in any version that the source knows. So a winner who retries hears that they won, also after a
+// roll. A first attempt costs Redis less, but set FirstAttempt only if the request_id cannot have been sent before.
 //
 // # Admission control
 //
@@ -38,12 +38,12 @@
 //   - Send backlog. If you send from a queue, [MessageOptions].SendRoom keeps requests waiting while it is full. They are
 //     shed after QueueWait, unless a shorter MaxSendWait lets them reserve anyway. [Result].ReservedAt tells how old a
 //     message is.
-//   - Sold-out hint. After a SOLD_OUT, requests without Retry are refused locally for 200 to 400 ms. A release clears the
+//   - Sold-out hint. After a SOLD_OUT, first attempts are refused locally for 200 to 400 ms. A release clears the
 //     hint through Pub/Sub.
-//   - Retry check. In a crowd at a sold-out bucket, requests with Retry wait up to 20 ms to share one read, which starts
-//     after they arrived. If the node is a master, and the bucket is on sale and empty, they get a local SOLD_OUT.
+//   - Retry check. In a crowd at a sold-out bucket, retries wait up to 20 ms to share one read, which starts after they
+//     arrived. If the node is a master, and the bucket is on sale and empty, they get a local SOLD_OUT.
 //   - Shared refusals. While a bucket is not selling, one request of a crowd goes to Redis every 25 to 100 ms. The
-//     requests without Retry that arrived before it was sent get its refusal too.
+//     first attempts that arrived before it was sent get its refusal too.
 //   - Fail fast. If Redis responds to neither attempt of a call, the bucket's queued requests fail as unreachable.
 //   - Circuit breaker. Failures such as OOM stop a SKU on this gateway. It answers SYSTEM_BUSY until a trial call
 //     succeeds, starting after [Options].Cooldown.
@@ -66,13 +66,11 @@
 //
 //	options          longest wait in the queue   worst case of Reserve
 //	defaults         1 s                         1.12 s
-//	only Budget      two budgets                 three budgets
 //	QueueWait        QueueWait                   QueueWait plus three budgets
 //	QueueWait: -1    no queue, and no limit      three budgets
 //
-// So with only a Budget of 100 ms, a request is shed after 200 ms in the queue, and Reserve returns within 300 ms. To
-// shed fewer, up to 512 requests that have waited 100 ms are sent despite the concurrency limit, unless Redis seems
-// overloaded or a crowd is still arriving.
+// A QueueWait of at most twelve budgets may end before the concurrency limit has grown. Then up to 512 requests that
+// have waited for half of it are sent despite the limit, unless Redis seems overloaded or a crowd is still arriving.
 //
 // The worst cases exclude a retry's reads of other versions, and the reads for a sale that Redis lacks. Each of these
 // waits at most QueueWait or three budgets, whichever is longer, and the latter gets at least 250 ms. Stalls of the

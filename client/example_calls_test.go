@@ -55,7 +55,7 @@ func ExampleNewGateway() {
 	defer gateway.Close()
 }
 
-// After SYSTEM_BUSY, repeat the request with the same id and with Retry.
+// After SYSTEM_BUSY, repeat the request with the same id.
 func ExampleGateway_Reserve() {
 	var gateway *client.Gateway // from client.NewGateway
 	ctx := context.Background()
@@ -63,7 +63,6 @@ func ExampleGateway_Reserve() {
 	result, err := gateway.Reserve(ctx, request)
 	if err != nil && client.ResponseTo(err, request.RequestID).Retryable {
 		time.Sleep(500 * time.Millisecond)
-		request.Retry = true
 		result, err = gateway.Reserve(ctx, request)
 	}
 	switch {

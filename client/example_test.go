@@ -43,10 +43,8 @@ func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway 
 
 	var send producer // yours
 	http.HandleFunc("POST /buy", func(w http.ResponseWriter, r *http.Request) {
-		request := client.Request{
-			ActivityID: "10001", SKUID: "88001", UserID: r.Header.Get("X-User"), RequestID: r.FormValue("request_id"),
-			Retry: true, // an HTTP client may repeat any request silently
-		}
+		// FirstAttempt stays false, because an HTTP client may repeat any request silently.
+		request := client.Request{ActivityID: "10001", SKUID: "88001", UserID: r.Header.Get("X-User"), RequestID: r.FormValue("request_id")}
 		result, err := gateway.Reserve(r.Context(), request)
 		if err != nil {
 			w.WriteHeader(http.StatusServiceUnavailable)

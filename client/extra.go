@@ -84,7 +84,7 @@ func (g *Gateway) checkMessage(r Request) error {
 // met other templates, so a retry is refused only once a lookup has shown that it has no reservation.
 func (g *Gateway) refuseUnlessReserved(ctx context.Context, t *try, why error) {
 	r := t.answer.Request
-	if r.Retry {
+	if !r.FirstAttempt {
 		found, err := g.lookup(ctx, r.query())
 		if busy, ok := errors.AsType[*BusyError](err); ok {
 			t.answer.Err = busy

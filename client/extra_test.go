@@ -19,7 +19,8 @@ import (
 
 func (s *sale) clickWith(user string, retry bool, extra map[string]string) client.Request {
 	r := s.click(user)
-	r.Retry, r.Extra = retry, reservation.NewOwnFields(extra)
+	r.FirstAttempt = !retry
+	r.Extra = reservation.NewOwnFields(extra)
 	return r
 }
 

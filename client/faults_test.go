@@ -188,7 +188,7 @@ func TestMissingRight(t *testing.T) {
 		}
 	}
 	click := s.click("alice")
-	click.Retry = true
+	click.FirstAttempt = false
 	unproven := func() string { // finds the leftovers of the first run
 		if _, err := p.g.Reserve(t.Context(), click); err == nil || busy(t, err, "").Kind != "script_failed" {
 			return fmt.Sprintf("no probe: %v", err)
@@ -206,7 +206,7 @@ func TestMissingRight(t *testing.T) {
 	}
 	// A stored QUEUED is not enough either, once the reservation is gone.
 	click = s.click("bob")
-	click.Retry = true
+	click.FirstAttempt = false
 	bob, err := p.g.Reserve(t.Context(), click)
 	s.must(err)
 	s.must(s.rdb.Del(t.Context(), reservation.DefaultKeyspace.Reservation(bob.Scope, bob.ReservationID)).Err())
@@ -382,7 +382,7 @@ func TestRetryPassesHint(t *testing.T) {
 	t.Parallel()
 	s, g, last := soldOut(t, "standalone")
 	click := s.click("first")
-	click.Retry = true
+	click.FirstAttempt = false
 	if r, err := g.Reserve(t.Context(), click); err != nil || !r.Replay || r.ReservationID != last.ReservationID {
 		t.Errorf("%+v, %v", r, err)
 	}
@@ -407,7 +407,7 @@ func TestSoldOutNotice(t *testing.T) {
 			stacktest.Eventually(t, func() string { // on a busy machine the hint may expire before we look
 				n++
 				click := s.click(user(n))
-				click.Retry = true // bypasses its own hint
+				click.FirstAttempt = false // bypasses its own hint
 				r, err := second.Reserve(t.Context(), click)
 				if err != nil || !r.Accepted() {
 					t.Fatalf("the last unit: %+v, %v", r, err)

@@ -322,7 +322,7 @@ func TestRepliesLostTwice(t *testing.T) {
 		}
 		s.wire.set(faultproxy.Faults{})
 		click := s.click("alice")
-		click.Retry = true
+		click.FirstAttempt = false
 		stacktest.Eventually(t, func() string {
 			r, err := g.Reserve(t.Context(), click)
 			if err != nil || !r.Accepted() || r.ReservationID != e.ReservationID {
@@ -361,7 +361,7 @@ func TestRedisHangs(t *testing.T) {
 			}
 			s.wire.set(faultproxy.Faults{})
 			click := s.click("alice")
-			click.Retry = true
+			click.FirstAttempt = false
 			if r, err := unbounded.Reserve(t.Context(), click); err != nil || !r.Accepted() {
 				t.Errorf("asked again: %+v, %v", r.ReserveReply, err)
 			}

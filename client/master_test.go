@@ -108,7 +108,7 @@ func TestAReplicaProvesNothing(t *testing.T) {
 		f.wantReply(g, f.byRequest("known"), repliedQueued, name)
 
 		retry := f.click("ann")
-		retry.Retry = true
+		retry.FirstAttempt = false
 
 		_, err := g.Reserve(t.Context(), retry)
 		if e := busy(t, err, client.KindNotRead); e.Attempts != 0 {

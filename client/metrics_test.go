@@ -63,7 +63,8 @@ func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricF
 	ctx := s.t.Context()
 	reserve := func(user, request string) client.Result { // bypasses the local hint
 		click := s.click(user)
-		click.RequestID, click.Retry = request, true
+		click.RequestID = request
+		click.FirstAttempt = false
 		r, _ := g.Reserve(ctx, click) // some of them are refused
 		return r
 	}
@@ -86,7 +87,7 @@ func (s *sale) everyOutcome(g *client.Gateway) (exported map[string]*dto.MetricF
 	until("Redis is not sold out", func() bool { return reserve(late(), fmt.Sprintf("q-late-%d", n)).Code == lua.ReserveSoldOut })
 	until("the hint never answers", func() bool { r, _ := g.Reserve(ctx, s.click(late())); return r.Local })
 
-	_, _ = g.Reserve(ctx, client.Request{ActivityID: s.ActivityID, SKUID: "unlisted", UserID: "alice", RequestID: "q"})
+	_, _ = g.Reserve(ctx, client.Request{ActivityID: s.ActivityID, SKUID: "unlisted", UserID: "alice", RequestID: "q", FirstAttempt: true})
 
 	s.release(last)
 	s.noticeEndsHint(g, last.Scope)

@@ -62,7 +62,7 @@ func (q *queue) oldest() *waiter {
 	return older(older(q.fresh.front, q.retries.front), older(q.refused.front, q.checked.front))
 }
 
-// sharing reports whether requests without Retry wait for a shared refusal.
+// sharing reports whether first attempts wait for a shared refusal.
 func (q *queue) sharing(now time.Duration) bool {
 	if !q.refusals.active {
 		return false
@@ -71,7 +71,7 @@ func (q *queue) sharing(now time.Duration) bool {
 	return q.refusals.perWindow() > crowdSize || first != nil && now-first.arrived >= crowdWait
 }
 
-// awaitsRecheck reports whether requests without Retry wait for a script that is in flight or boarding. One SOLD_OUT
+// awaitsRecheck reports whether first attempts wait for a script that is in flight or boarding. One SOLD_OUT
 // answers them all. If each ran its own, late rechecks of many buckets would keep the node overloaded.
 func (q *queue) awaitsRecheck(boarding int) bool {
 	scripts := q.pipelines + boarding

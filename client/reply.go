@@ -13,7 +13,7 @@ type Next string
 // The next steps.
 const (
 	NextStop   Next = "stop"
-	NextRepeat Next = "repeat" // the purchase, with the same ids and [Request].Retry
+	NextRepeat Next = "repeat" // the purchase, with the same ids and without [Request].FirstAttempt
 	NextPoll   Next = "poll"   // with [Gateway.Lookup]
 )
 

@@ -22,9 +22,10 @@ type Request struct {
 	SKUID      string
 	UserID     string
 	RequestID  string
-	// Retry: this RequestID may have been sent before. It may have a reservation, so the SKU's other versions are
-	// searched, and Redis is asked even while the local sold-out hint is set or a crowd shares a refusal.
-	Retry bool
+	// FirstAttempt promises that this RequestID has never been sent before, so the gateway may refuse it without asking
+	// Redis. Any other request is a retry: it may have a reservation, so the SKU's other versions are searched, and Redis
+	// is asked even while the local sold-out hint is set or a crowd shares a refusal.
+	FirstAttempt bool
 	// Extra is stored with the reservation, for the shop's message: see [reservation.NewOwnFields]. It has at most 8
 	// of [MessageOptions].ExtraFields, each with up to 256 bytes of UTF-8. The attempt that reserves decides the values.
 	Extra reservation.OwnFields
@@ -43,7 +44,7 @@ type Result struct {
 	Request Request
 	Scope   reservation.Scope // of another version, if a retry was found there
 	// Local: Redis has not stored this refusal. It comes from the sold-out hint or the retry check, or is shared with
-	// another request while the bucket is not selling. It is not final: the same request may be made again, with Retry.
+	// another request while the bucket is not selling. It is not final: the same request may be made again, as a retry.
 	Local bool
 	// Reservation is set when the request was accepted.
 	Reservation reservation.Reservation
@@ -169,10 +170,10 @@ func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
 func forEach(tries []*try, step func(int, *try)) {
 	var retries sync.WaitGroup
 	for i, t := range tries {
-		if t.answer.Request.Retry {
-			retries.Go(func() { step(i, t) })
-		} else {
+		if t.answer.Request.FirstAttempt {
 			step(i, t)
+		} else {
+			retries.Go(func() { step(i, t) })
 		}
 	}
 	retries.Wait()
@@ -303,7 +304,7 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 		t.secret, t.replacedBy = sale.Secret, sale.replacedBy
 	}
 	switch {
-	case r.Retry && g.findInOtherVersions(ctx, t, g.versionsOf(r.ActivityID, r.SKUID, sale, err)):
+	case !r.FirstAttempt && g.findInOtherVersions(ctx, t, g.versionsOf(r.ActivityID, r.SKUID, sale, err)):
 		return false
 	case errors.Is(err, ErrNotOnSale):
 		t.answer.Err = &RefusedError{r.RequestID, CodeNotOnSale, err}
@@ -325,7 +326,7 @@ func (g *Gateway) begin(ctx context.Context, t *try) bool {
 // passHint reports whether the sold-out hint lets the request pass; if not, it has set the answer.
 func (g *Gateway) passHint(t *try, now time.Duration) bool {
 	t.epoch = t.scope.hint.epoch.Load()
-	if g.notices != nil && !t.answer.Request.Retry {
+	if g.notices != nil && t.answer.Request.FirstAttempt {
 		t.poll = t.scope.hint.poll(now)
 		if t.poll == rejected {
 			g.answerSoldOut(t)

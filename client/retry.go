@@ -39,7 +39,7 @@ func (a *admission) checking(q *queue, now time.Duration) checkedLists {
 	return checkedLists{retries: true, refused: behind && !scriptsTurn}
 }
 
-// retryList returns the list for a request with Retry, and whether that list gets the script.
+// retryList returns the list for a retry, and whether that list gets the script.
 func (a *admission) retryList(w *waiter, now time.Duration) (list *waitList, needsScript bool) {
 	q := &w.scope.queue
 	checking := a.checking(q, now)
@@ -51,7 +51,7 @@ func (a *admission) retryList(w *waiter, now time.Duration) (list *waitList, nee
 	return &q.retries, !checking.retries
 }
 
-// retryForScript returns the oldest request with Retry that gets the script, or nil.
+// retryForScript returns the oldest retry that gets the script, or nil.
 func (q *queue) retryForScript(checking checkedLists, now time.Duration) *waiter {
 	w := q.checked.front
 	if !checking.refused {

@@ -184,8 +184,9 @@ func (s *sale) gatewayOf(rdb redis.UniversalClient, source client.ScopeSource, o
 	return g
 }
 
+// click is a first attempt.
 func (s *sale) click(user string) client.Request {
-	return client.Request{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: user, RequestID: "q-" + user}
+	return client.Request{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: user, RequestID: "q-" + user, FirstAttempt: true}
 }
 
 // accept makes a request and wants it accepted.

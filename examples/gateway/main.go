@@ -98,7 +98,7 @@ func lacksBucketCount(ctx context.Context, rdb redis.UniversalClient, keys reser
 func (s shop) buy(w http.ResponseWriter, r *http.Request) {
 	request := client.Request{
 		ActivityID: *activity, SKUID: cmp.Or(r.FormValue("sku"), defaultSKU),
-		UserID: r.FormValue("user"), RequestID: r.FormValue("request_id"), Retry: r.FormValue("retry") != "0",
+		UserID: r.FormValue("user"), RequestID: r.FormValue("request_id"), FirstAttempt: r.FormValue("retry") == "0",
 	}
 	result, err := s.gateway.Reserve(r.Context(), request)
 	if err != nil {

@@ -79,7 +79,7 @@ func (b *books) tell(scripts *lua.Runner, g *shop.Gateway, c *shop.Consumer) {
 	ctx := b.t.Context()
 	var requests []shop.Request
 	for i := range 8 {
-		requests = append(requests, shop.Request{UserID: fmt.Sprintf("u%d", i), RequestID: fmt.Sprintf("q%d", i)})
+		requests = append(requests, shop.Request{UserID: fmt.Sprintf("u%d", i), RequestID: fmt.Sprintf("q%d", i), FirstAttempt: true})
 	}
 	var made []reservation.Reservation
 	for _, a := range g.Reserve(ctx, requests) {

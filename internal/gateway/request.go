@@ -81,7 +81,7 @@ func requestOf(values []gjson.Result, required int) (_ client.Request, err error
 	if first.Type != gjson.True && first.Type != gjson.False && first.Type != gjson.Null {
 		return client.Request{}, errors.New("first_attempt: want true or false")
 	}
-	request := client.Request{ActivityID: ids[0], SKUID: ids[1], UserID: ids[2], RequestID: ids[3], Retry: first.Type != gjson.True}
+	request := client.Request{ActivityID: ids[0], SKUID: ids[1], UserID: ids[2], RequestID: ids[3], FirstAttempt: first.Type == gjson.True}
 	if extra.Type != gjson.Null {
 		request.Extra, err = parseExtra(extra)
 	}

@@ -17,24 +17,24 @@ func plus(object, fields string) string { return strings.TrimSuffix(object, "}")
 func withUser(value string) string { return strings.Replace(anyPurchase, `"alice"`, value, 1) }
 
 var validBodies = map[string]client.Request{
-	anyPurchase:                          {UserID: "alice", Retry: true},
-	"\ufeff \r\n" + anyPurchase + "\r\n": {UserID: "alice", Retry: true},
-	withUser(`9223372036854775807`):      {UserID: "9223372036854775807", Retry: true},
-	withUser(`18446744073709551617 `):    {UserID: "18446744073709551617", Retry: true},
-	withUser(`-5`):                       {UserID: "-5", Retry: true},
-	withUser(`"alice+1@shop.cn"`):        {UserID: "alice+1@shop.cn", Retry: true},
-	withUser(`"gid:\/\/shop\/7=="`):      {UserID: "gid://shop/7==", Retry: true},
-	withUser(`"007"`):                    {UserID: "007", Retry: true},
-	withUser(`"\u0061lice"`):             {UserID: "alice", Retry: true},
+	anyPurchase:                          {UserID: "alice"},
+	"\ufeff \r\n" + anyPurchase + "\r\n": {UserID: "alice"},
+	withUser(`9223372036854775807`):      {UserID: "9223372036854775807"},
+	withUser(`18446744073709551617 `):    {UserID: "18446744073709551617"},
+	withUser(`-5`):                       {UserID: "-5"},
+	withUser(`"alice+1@shop.cn"`):        {UserID: "alice+1@shop.cn"},
+	withUser(`"gid:\/\/shop\/7=="`):      {UserID: "gid://shop/7=="},
+	withUser(`"007"`):                    {UserID: "007"},
+	withUser(`"\u0061lice"`):             {UserID: "alice"},
 
-	plus(anyPurchase, `"extra":[]`):                        {UserID: "alice", Retry: true},
-	plus(anyPurchase, `"extra":[ ]`):                       {UserID: "alice", Retry: true},
-	plus(anyPurchase, `"first_attempt":true`):              {UserID: "alice"},
-	plus(anyPurchase, `"first_attempt":false,"extra":{}`):  {UserID: "alice", Retry: true},
-	plus(anyPurchase, `"first_attempt":null,"extra":null`): {UserID: "alice", Retry: true},
+	plus(anyPurchase, `"extra":[]`):                        {UserID: "alice"},
+	plus(anyPurchase, `"extra":[ ]`):                       {UserID: "alice"},
+	plus(anyPurchase, `"first_attempt":true`):              {UserID: "alice", FirstAttempt: true},
+	plus(anyPurchase, `"first_attempt":false,"extra":{}`):  {UserID: "alice"},
+	plus(anyPurchase, `"first_attempt":null,"extra":null`): {UserID: "alice"},
 	plus(anyPurchase, `"extra":{"a":1234567890123456789,"b":1.50,"c":false,"d":"北\"门\n","e":null,"f":"","g":"\ud83d\u0041"}`): {
-		UserID: "alice", Retry: true,
-		Extra: reservation.NewOwnFields(map[string]string{"a": "1234567890123456789", "b": "1.50", "c": "false", "d": "北\"门\n", "f": "", "g": "\ufffdA"}),
+		UserID: "alice",
+		Extra:  reservation.NewOwnFields(map[string]string{"a": "1234567890123456789", "b": "1.50", "c": "false", "d": "北\"门\n", "f": "", "g": "\ufffdA"}),
 	},
 }
 
@@ -108,8 +108,8 @@ func FuzzParseRequest(f *testing.F) {
 				t.Errorf("%s is %q, want %v: %v", name, id, want[name], err)
 			}
 		}
-		if first, _ := want["first_attempt"].(bool); got.Retry == first {
-			t.Errorf("Retry is %t, and first_attempt %v", got.Retry, want["first_attempt"])
+		if first, _ := want["first_attempt"].(bool); got.FirstAttempt != first {
+			t.Errorf("FirstAttempt is %t, and first_attempt %v", got.FirstAttempt, want["first_attempt"])
 		}
 		given, _ := want["extra"].(map[string]any)
 		extra := map[string]string{}

@@ -71,7 +71,7 @@ func (a *app) ask(ctx context.Context, shop Shop, call answercheck.Call) (answer
 		answer = shop.Poll(ctx, a.query(call))
 	} else {
 		r := a.request()
-		r.Retry = call == answercheck.Repeat
+		r.FirstAttempt = call != answercheck.Repeat
 		answer = shop.Buy(ctx, r)
 	}
 

@@ -34,6 +34,7 @@ const (
 
 // ArriveAndTimeOut adds a buyer whose first attempt times out, and who polls instead of repeating it.
 func (c *Crowd) ArriveAndTimeOut(ctx context.Context, shop Shop, r client.Request, timeout Timeout) {
+	r.FirstAttempt = true
 	a := newApp(r)
 	a.hear(answercheck.Answer{Call: answercheck.Buy, Gateway: "(timeout)", Asked: time.Now(), Heard: time.Now(), Code: answercheck.Busy})
 

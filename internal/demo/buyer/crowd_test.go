@@ -23,7 +23,7 @@ type scriptedShop struct {
 }
 
 func (s *scriptedShop) Buy(_ context.Context, r client.Request) answercheck.Answer {
-	if r.Retry {
+	if !r.FirstAttempt {
 		return s.answer("repeat " + r.RequestID)
 	}
 	return s.answer("buy " + r.RequestID)

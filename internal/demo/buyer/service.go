@@ -38,7 +38,7 @@ type ServiceReply struct {
 // Buy implements [Shop].
 func (s Service) Buy(ctx context.Context, r client.Request) answercheck.Answer {
 	return s.answer(ctx, "/v1/reserve", serviceCall{
-		ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID, FirstAttempt: !r.Retry && !s.Unmarked,
+		ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID, FirstAttempt: r.FirstAttempt && !s.Unmarked,
 	})
 }
 

@@ -35,7 +35,7 @@ func (s *Sale) startApps(asked time.Time, answers []Answer) {
 func (s *Sale) Buy(ctx context.Context, r client.Request) answercheck.Answer {
 	s.paging.RLock()
 	defer s.paging.RUnlock()
-	a := s.Gateway.Reserve(ctx, []Request{{UserID: r.UserID, RequestID: r.RequestID, Retry: r.Retry}})[0]
+	a := s.Gateway.Reserve(ctx, []Request{{UserID: r.UserID, RequestID: r.RequestID, FirstAttempt: r.FirstAttempt}})[0]
 	made := []reservation.Reservation{a.Reservation}
 	if a.Accepted() {
 		s.ledger.add(made, s.Faults)

@@ -327,9 +327,9 @@ func TestUnknownOutcome(t *testing.T) {
 		Activity: s.activity, Secret: s.gateway.Secret, TTL: time.Minute, Timeout: stacktest.Patience,
 		Redis: connect(t, proxy.Addr()), Sender: s.sender,
 	}
-	click := []shop.Request{{UserID: "alice", RequestID: "q-1"}}
+	click := []shop.Request{{UserID: "alice", RequestID: "q-1", FirstAttempt: true}}
 	// Load the scripts first, so that the lost reply is that of the reservation.
-	if a := cut.Reserve(t.Context(), []shop.Request{{UserID: "bob", RequestID: "q-2"}})[0]; !a.Accepted() {
+	if a := cut.Reserve(t.Context(), []shop.Request{{UserID: "bob", RequestID: "q-2", FirstAttempt: true}})[0]; !a.Accepted() {
 		t.Fatalf("before the fault: %+v, %v", a.Reply, a.Err)
 	}
 	proxy.Set(faultproxy.Faults{CutAfter: 1}) // cuts the reply, so Redis has run the request

@@ -62,9 +62,9 @@ func (g *Gateway) client() (*client.Gateway, error) {
 
 // Request is one click of one user. The same click repeated has the same id.
 type Request struct {
-	UserID    string
-	RequestID string
-	Retry     bool
+	UserID       string
+	RequestID    string
+	FirstAttempt bool
 }
 
 // Answer is what the gateway knows after a request. It says "queued", never
@@ -106,7 +106,7 @@ func (g *Gateway) Reserve(ctx context.Context, requests []Request) []Answer {
 }
 
 func (g *Gateway) request(r Request) client.Request {
-	return client.Request{ActivityID: g.Activity.ActivityID, SKUID: g.Activity.SKUID, UserID: r.UserID, RequestID: r.RequestID, Retry: r.Retry}
+	return client.Request{ActivityID: g.Activity.ActivityID, SKUID: g.Activity.SKUID, UserID: r.UserID, RequestID: r.RequestID, FirstAttempt: r.FirstAttempt}
 }
 
 // propertyReplay marks a message of a [Replayed] reservation that is there for

@@ -163,7 +163,7 @@ func (s *Sale) AskAgain(ctx context.Context, users []string) error {
 		requests := make([]Request, len(page))
 		for i, user := range page {
 			asked++
-			requests[i] = Request{UserID: user, RequestID: fmt.Sprintf("again-%s-%d", s.Gateway.Activity.ActivityID, asked)}
+			requests[i] = Request{UserID: user, RequestID: fmt.Sprintf("again-%s-%d", s.Gateway.Activity.ActivityID, asked), FirstAttempt: true}
 		}
 		// A page that has begun is delivered to its end.
 		if err := s.sell(context.WithoutCancel(ctx), ctx, requests, &faults, &background); err != nil {
@@ -196,7 +196,7 @@ func (s *Sale) pages() iter.Seq[[]Request] {
 			for len(page) < cap(page) {
 				n++
 				if user := fmt.Sprintf("u-%d", n); s.comes(user, draw) {
-					page = append(page, Request{UserID: user, RequestID: fmt.Sprintf("q-%s-%d", s.Gateway.Activity.ActivityID, n)})
+					page = append(page, Request{UserID: user, RequestID: fmt.Sprintf("q-%s-%d", s.Gateway.Activity.ActivityID, n), FirstAttempt: true})
 				}
 			}
 			if !yield(page) {

@@ -167,7 +167,7 @@ func (s *fixture) reserve(users ...string) []reservation.Reservation {
 	s.t.Helper()
 	requests := make([]shop.Request, len(users))
 	for i, user := range users {
-		requests[i] = shop.Request{UserID: user, RequestID: "q-" + user}
+		requests[i] = shop.Request{UserID: user, RequestID: "q-" + user, FirstAttempt: true}
 	}
 	var made []reservation.Reservation
 	for _, a := range s.gateway.Reserve(s.t.Context(), requests) {

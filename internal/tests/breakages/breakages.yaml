@@ -1660,7 +1660,7 @@
 
 - name: refuse a winner whose retry has bad extra fields
   file: client/extra.go
-  find: if r.Retry {
+  find: if !r.FirstAttempt {
   replace: if false {
   package: client
   test: TestBadExtraFieldsRefuseOnlyWhoHoldsNothing

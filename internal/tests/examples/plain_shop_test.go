@@ -90,7 +90,7 @@ func withEitherConsumer(t *testing.T, play func(*testing.T, plainshop.ConsumerKi
 }
 
 func clickOf(user string) client.Request {
-	return client.Request{ActivityID: plainshop.Activity, SKUID: plainshop.SKU, UserID: user, RequestID: "q-" + user}
+	return client.Request{ActivityID: plainshop.Activity, SKUID: plainshop.SKU, UserID: user, RequestID: "q-" + user, FirstAttempt: true}
 }
 
 // wantOutcomes compares the last answer of each click, in the order of the clicks.

@@ -69,7 +69,7 @@ func serveLines(activity, addr string, doomed bool) {
 	for in := bufio.NewScanner(conn); in.Scan(); {
 		user, retry, _ := strings.Cut(in.Text(), " ")
 		go func() {
-			answers <- user + " " + g.buy(ctx, client.Request{ActivityID: activity, SKUID: sku, UserID: user, RequestID: requestOf(user), Retry: retry == "true"})
+			answers <- user + " " + g.buy(ctx, client.Request{ActivityID: activity, SKUID: sku, UserID: user, RequestID: requestOf(user), FirstAttempt: retry != "true"})
 		}()
 	}
 }

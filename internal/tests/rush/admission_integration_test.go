@@ -178,7 +178,7 @@ func TestWinnerWithRetryPassesARefusedCrowd(t *testing.T) {
 			s.open(1, 1)
 			s.addGateway(client.Options{})
 			winner := s.arrive(s.buy, 0, 1)[0].request
-			winner.Retry = true
+			winner.FirstAttempt = false
 			s.setMeta("state", state)
 			time.Sleep(time.Second) // the hint expires
 			var n atomic.Int64

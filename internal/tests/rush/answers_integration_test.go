@@ -32,7 +32,7 @@ func TestLateRetriesAreAllAnswered(t *testing.T) {
 				s.arrive(s.buy, 0, 1)
 				time.Sleep(time.Minute)
 				buyers := s.arrive(func(b *buyer) {
-					b.request.Retry = true
+					b.request.FirstAttempt = false
 					s.buy(b)
 				}, time.Second, 5000)
 				equal(s, "told SOLD_OUT", buyers.told("SOLD_OUT"), len(buyers))

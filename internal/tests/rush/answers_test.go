@@ -19,7 +19,7 @@ import (
 func (s *shop) insist(b *buyer) {
 	for s.askOnce(b); (b.err != nil || b.local) && b.took < 40*time.Second; s.askOnce(b) {
 		time.Sleep(time.Second)
-		b.request.Retry = true
+		b.request.FirstAttempt = false
 		b.gateway = (b.gateway + 1) % len(s.gateways)
 	}
 }
@@ -81,7 +81,7 @@ func TestRetriesShareTheirReadsAfterARoll(t *testing.T) {
 			if i := n.Add(1) - 1; i%(buyers/winners) == 0 {
 				b.request = won[i/(buyers/winners)].request
 			}
-			b.request.Retry = true
+			b.request.FirstAttempt = false
 			s.askOnce(b)
 		}, 0, buyers)
 		equal(s, "winners", retries.told(client.StateQueued), winners)

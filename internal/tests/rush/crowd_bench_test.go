@@ -85,7 +85,7 @@ func (c scenario) play(s *shop, units, fleet int) (row string) {
 	equal(s, "winners never told", untold, 0)
 
 	timeouts := s.counter("seckill_redis_timeout_total")
-	s.t.Logf("%d attempts timed out, and %d buyers had to retry", timeouts, buyers.count(func(b *buyer) bool { return b.request.Retry }))
+	s.t.Logf("%d attempts timed out, and %d buyers had to retry", timeouts, buyers.count(func(b *buyer) bool { return !b.request.FirstAttempt }))
 
 	if c.skus == 1 && !c.mayTimeOut {
 		equal(s, "timeouts", timeouts, 0)

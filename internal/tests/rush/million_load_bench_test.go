@@ -139,7 +139,7 @@ func (c *liveCrowd) arrive() {
 func (c *liveCrowd) buy(n, retries int, due time.Duration) {
 	ctx, user := context.Background(), strconv.Itoa(n)
 	g, sale := c.gateways[(n+retries)%len(c.gateways)], &c.sales[n%len(c.sales)]
-	result, err := g.Reserve(ctx, client.Request{ActivityID: sale.ActivityID, SKUID: sale.SKUID, UserID: user, RequestID: "q-" + user, Retry: retries > 0})
+	result, err := g.Reserve(ctx, client.Request{ActivityID: sale.ActivityID, SKUID: sale.SKUID, UserID: user, RequestID: "q-" + user, FirstAttempt: retries == 0})
 	c.took[n].Store(int64(time.Since(c.began) - due))
 	switch state := result.State(); {
 	case err != nil && retries < 3:

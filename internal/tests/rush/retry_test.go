@@ -18,7 +18,7 @@ func (s *shop) sellOut() client.Result {
 func (s *shop) retry(r client.Request) *buyer {
 	b := s.newBuyer()
 	b.request = r
-	b.request.Retry = true
+	b.request.FirstAttempt = false
 	s.askOnce(b)
 	return b
 }

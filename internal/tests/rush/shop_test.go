@@ -144,7 +144,7 @@ func (s *shop) newBuyer() *buyer {
 }
 
 func requestOf(sale client.Sale, n int) client.Request {
-	return client.Request{ActivityID: sale.ActivityID, SKUID: sale.SKUID, UserID: fmt.Sprintf("%08d", n), RequestID: fmt.Sprintf("%036d", n)}
+	return client.Request{ActivityID: sale.ActivityID, SKUID: sale.SKUID, UserID: fmt.Sprintf("%08d", n), RequestID: fmt.Sprintf("%036d", n), FirstAttempt: true}
 }
 
 func (s *shop) reserve(ctx context.Context, b *buyer) client.Result {
@@ -165,7 +165,7 @@ func (s *shop) buy(b *buyer) {
 	result := s.reserve(s.t.Context(), b)
 	for repeat := 0; b.err != nil && repeat < 3; repeat++ {
 		time.Sleep(500 * time.Millisecond)
-		b.request.Retry = true
+		b.request.FirstAttempt = false
 		b.gateway = (b.gateway + 1) % len(s.gateways)
 		result = s.reserve(s.t.Context(), b)
 	}

@@ -125,7 +125,7 @@ func (c soldOutCrowd) arrive(t *testing.T, g gateway, sale client.Sale, first, b
 
 		running.Go(func() {
 			request := requestOf(sale, first+n)
-			request.Retry = true
+			request.FirstAttempt = false
 
 			if result, err := g.Reserve(t.Context(), request); err == nil && result.State() == "SOLD_OUT" {
 				told.Add(1)

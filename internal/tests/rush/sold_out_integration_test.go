@@ -19,7 +19,7 @@ import (
 // unmarked makes even a buyer's first attempt a retry, as the gateway service does by default.
 func unmarked(act func(*buyer)) func(*buyer) {
 	return func(b *buyer) {
-		b.request.Retry = true
+		b.request.FirstAttempt = false
 		act(b)
 	}
 }

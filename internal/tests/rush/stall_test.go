@@ -87,7 +87,7 @@ func TestSlowStallsOfTheGatewayAreNotBlamedOnRedis(t *testing.T) {
 
 	stalls.Store(maxStalls + 1) // ends the stalls
 	replay := requestOf(sale, 0)
-	replay.Retry = true
+	replay.FirstAttempt = false
 	must(g.Reserve(t.Context(), replay))
 	if timeout := time.Duration(readTimeout.Load()); timeout == 0 || timeout > 3*longBudget {
 		t.Errorf("after the stalls, reading a replay's reservation may take %s, want at most three budgets", timeout)

@@ -76,7 +76,7 @@ func (l load) burstExceedsWorstCase() bool {
 // busy plays the load, and returns how many buyers were told SYSTEM_BUSY.
 func (l load) busy(t *testing.T) int {
 	t.Helper()
-	return l.play(t).count(func(b *buyer) bool { return b.request.Retry })
+	return l.play(t).count(func(b *buyer) bool { return !b.request.FirstAttempt })
 }
 
 func (l load) play(t *testing.T) (all crowd) {
