@@ -38,7 +38,6 @@ type Options struct {
 	KeyPrefix string
 	// QueueWait is how long a request of [Gateway.Reserve] may wait in its bucket's queue; 0: 1 s. It should exceed
 	// the time that the stock takes to sell out: set 5 s for more than about 5,000 units on one Redis node.
-	// If only Budget is set, the wait is two budgets, and counts toward the worst case of three.
 	// Negative: no queue, retry check or shared refusals.
 	QueueWait time.Duration
 	// MaxLookups limits the concurrent queries of [Gateway.Lookup] to Orders; 0: 16. Negative: no limit.
@@ -64,7 +63,7 @@ const forever = 365 * 24 * time.Hour
 
 func (o Options) withDefaults() (Options, error) {
 	o.Budget = min(o.Budget, forever)
-	o.QueueWait = cmp.Or(o.QueueWait, (worstCaseBudgets-1)*o.Budget, defaultQueueWait)
+	o.QueueWait = cmp.Or(o.QueueWait, defaultQueueWait)
 	o.QueueWait = min(o.QueueWait, forever)
 	o.MaxLookups = cmp.Or(o.MaxLookups, 16)
 	for _, d := range []struct {
@@ -138,7 +137,6 @@ const maxInFlight = 1 << 16
 // [RedisOptions]; another is refused with [lua.ErrUnsafeClient]. Redis need not answer yet. The client stays the
 // caller's. A *redis.Client gets a hook, which renews its connections when one of them meets a replica.
 func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gateway, error) {
-	onlyBudget := o.QueueWait == 0 && o.Budget != 0
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, fmt.Errorf("gateway: %w", err)
@@ -171,11 +169,7 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	if isCatalog {
 		g.retentions = catalog.knownRetentions()
 	}
-	worstCase := worstCaseBudgets * o.Budget
-	if !onlyBudget {
-		worstCase += o.QueueWait
-	}
-	g.admission = &admission{g: g, worstCase: worstCase, nodes: map[nodeKey]*node{}}
+	g.admission = &admission{g: g, worstCase: o.QueueWait + worstCaseBudgets*o.Budget, nodes: map[nodeKey]*node{}}
 	g.retryReads, g.deadEnds = g.newRetryReads(), g.newDeadEndReads()
 	g.polls = newPollReads(g.queryPolls)
 	g.master = newMasterProof(rdb, keys)

@@ -175,6 +175,9 @@ func (s *sale) gatewayOf(rdb redis.UniversalClient, source client.ScopeSource, o
 	if o.Budget == 0 {
 		o.Budget = patient
 	}
+	if o.QueueWait == 0 {
+		o.QueueWait = patient
+	}
 	if o.Timeout == 0 {
 		o.Timeout = patient
 	}

@@ -87,7 +87,7 @@ func (s *drillShop) startFleet(activity client.Activity) (fleet *buyer.Fleet, cl
 	fleet = &buyer.Fleet{
 		Redis: s.redis,
 		// An attempt that timed out could still reach Redis after its retry.
-		Options: client.Options{ReservationTTL: time.Hour, Budget: stacktest.Patience, Timeout: stacktest.Patience, Orders: s.db},
+		Options: client.Options{ReservationTTL: time.Hour, Budget: stacktest.Patience, QueueWait: stacktest.Patience, Timeout: stacktest.Patience, Orders: s.db},
 		Send: func(ctx context.Context, r reservation.Reservation) reservation.SendResult {
 			body := fmt.Appendf(nil, `{"reservation_id":%q}`, r.ID)
 			sent := sender.Send(ctx, []rocketmq.Outgoing{{MessageID: r.MessageID, Key: r.MessageID, Body: body}})[0]

@@ -248,9 +248,11 @@ func TestWaitIsBoundedAndReservesNothing(t *testing.T) {
 		options         client.Options
 		wait, worstCase time.Duration
 	}{
-		"default":   {client.Options{}, time.Second, time.Second + 3*budget},
-		"Budget":    {client.Options{Budget: budget}, 2 * budget, 3 * budget},
-		"QueueWait": {client.Options{Budget: budget, QueueWait: 5 * budget}, 5 * budget, 8 * budget},
+		"default":        {client.Options{}, time.Second, time.Second + 3*budget},
+		"default Budget": {client.Options{Budget: budget}, time.Second, time.Second + 3*budget},
+		"longer Budget":  {client.Options{Budget: 2 * budget}, time.Second, time.Second + 6*budget},
+		"QueueWait":      {client.Options{QueueWait: 5 * budget}, 5 * budget, 8 * budget},
+		"both":           {client.Options{Budget: 2 * budget, QueueWait: 5 * budget}, 5 * budget, 11 * budget},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 100, func(s *shop) {
@@ -266,10 +268,10 @@ func TestWaitIsBoundedAndReservesNothing(t *testing.T) {
 	}
 }
 
-func TestSmallBurstIsNotShedWithinABudget(t *testing.T) {
+func TestSmallBurstIsNotShedWithinAShortWait(t *testing.T) {
 	simulate(t, 1, func(s *shop) {
 		s.open(1, 30)
-		s.addGateway(client.Options{Budget: budget})
+		s.addGateway(client.Options{QueueWait: shortWait})
 		s.server.roundTrip.Store(int64(15 * time.Millisecond))
 		buyers := s.arrive(s.askOnce, 0, 30)
 		equal(s, "winners", buyers.told(client.StateQueued), 30)

@@ -12,6 +12,7 @@ import (
 const (
 	budget      = 40 * time.Millisecond
 	exampleWait = 5 * time.Second // the QueueWait of examples/gateway
+	shortWait   = 2 * budget      // too short for the concurrency limit to grow
 	shedName    = "seckill_requests_shed_total"
 )
 

@@ -24,7 +24,7 @@ func TestEveryCrowdOfRetriesEnds(t *testing.T) {
 
 // Five times as many retries as Redis can run scripts for, long after the sellout.
 func TestLateRetriesAreAllAnswered(t *testing.T) {
-	for name, o := range map[string]client.Options{"defaults": {}, "only Budget": {Budget: budget}} {
+	for name, o := range map[string]client.Options{"defaults": {}, "a short wait": {QueueWait: shortWait}} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 30, func(s *shop) {
 				s.open(1, 1)

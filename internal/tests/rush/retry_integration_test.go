@@ -16,17 +16,17 @@ import (
 func TestShedBuyersHearSoldOut(t *testing.T) {
 	for name, c := range map[string]struct {
 		units, gateways int
-		stall, budget   time.Duration
+		stall, wait     time.Duration
 	}{
-		"Redis stalls":                   {units: 333, gateways: 1, stall: 100 * time.Millisecond},
-		"a large stock":                  {units: 600, gateways: 1},
-		"a large fleet with only Budget": {units: 150, gateways: 5, budget: budget},
+		"Redis stalls":                    {units: 333, gateways: 1, stall: 100 * time.Millisecond},
+		"a large stock":                   {units: 600, gateways: 1},
+		"a large fleet with a short wait": {units: 150, gateways: 5, wait: shortWait},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 30, func(s *shop) {
 				s.open(1, c.units)
 				for range c.gateways {
-					s.addGateway(client.Options{Budget: c.budget})
+					s.addGateway(client.Options{QueueWait: c.wait})
 				}
 				time.AfterFunc(400*time.Millisecond, func() { s.server.stall(c.stall) })
 				buyers := s.arrive(s.buy, time.Second, 10_000, 7000)

@@ -42,14 +42,10 @@ func randomLoad(r *rand.Rand) load {
 		SKUs:      pick(r, 1, 1, 20),
 		PerSecond: pick(r, 0, 0, 50, 200, 500, 1000),
 		Burst:     1 + r.IntN(pick(r, 10, 100, 400)),
-		Budget:    pick(r, 0, budget),
+		QueueWait: pick(r, 0, shortWait),
 		Seed:      r.Uint64(),
 	}
-	slowest := budget
-	if l.Budget != 0 { // after one budget in the queue, two must cover dial, handshake and call
-		slowest = 25 * time.Millisecond
-	}
-	l.Jitter = pick(r, 0, upTo(slowest-l.RoundTrip))
+	l.Jitter = pick(r, 0, upTo(budget-l.RoundTrip))
 	// A known limit, stated in the client guide: this near the budget, the call limit can take over a second to grow.
 	// Faster growth fails TestSlowColdFleetStartsWithoutTimeouts.
 	if l.RoundTrip+l.Jitter > budget*3/4 {
@@ -63,14 +59,6 @@ func randomLoad(r *rand.Rand) load {
 func (l load) needsIdleConnection() bool {
 	slowest := l.RoundTrip + l.Jitter
 	return l.PerSecond > 0 && l.Stall+slowest >= budget && 2*slowest >= budget
-}
-
-// burstExceedsWorstCase reports whether a burst that has waited for one budget cannot connect and be served in the
-// remaining two. The client guide states this limit of setting only Budget.
-func (l load) burstExceedsWorstCase() bool {
-	slowest := l.RoundTrip + l.Jitter
-	work := time.Duration(l.Burst) * (acceptTime + markTime)
-	return l.Budget != 0 && 2*slowest > budget && 3*slowest+work > 2*budget
 }
 
 // busy plays the load, and returns how many buyers were told SYSTEM_BUSY.
@@ -118,7 +106,7 @@ func TestAdmissionServesWhatRedisCan(t *testing.T) {
 		off := on
 		off.QueueWait = -1
 		t.Run(strconv.Itoa(i), func(t *testing.T) {
-			if on.needsIdleConnection() || on.burstExceedsWorstCase() {
+			if on.needsIdleConnection() {
 				if left := on.play(t).unanswered(); left > 0 && off.play(t).unanswered() == 0 {
 					t.Errorf("%d buyers stay unanswered only with admission control: %+v", left, on)
 				}
@@ -134,7 +122,7 @@ func TestAdmissionServesWhatRedisCan(t *testing.T) {
 func TestDistantRedisServesEverybody(t *testing.T) {
 	for name, l := range map[string]load{
 		"a crowd at a cold gateway":         {RoundTrip: 9 * time.Millisecond, PerSecond: 1000},
-		"a burst with only Budget":          {RoundTrip: 3 * time.Millisecond, Burst: 300, Budget: budget},
+		"a burst with a short wait":         {RoundTrip: 3 * time.Millisecond, Burst: 300, QueueWait: shortWait},
 		"connecting takes most of a budget": {RoundTrip: 15 * time.Millisecond, PerSecond: 100},
 		"connecting takes over a budget":    {RoundTrip: 25 * time.Millisecond, PerSecond: 100},
 		"slow spells":                       {RoundTrip: 23 * time.Millisecond, Jitter: 7 * time.Millisecond, Spells: true, PerSecond: 500},
