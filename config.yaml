@@ -226,18 +226,19 @@ fencer:
   pass_limit: 30s
   # Maximum reservations per pass, across all buckets.
   pass_items: 50000
-  # Time after the last send before a message counts as absent. 10s: the early resend waits 2s.
+  # Time after the last send before a message counts as absent. The early resend of a lost
+  # message waits only a fifth of it.
   # Reloadable.
   settle: 10s
   # Delay before rechecking a reservation that the scanner has not sent yet.
   # Reloadable.
   recheck: 30s
-  # Delay between sending a message and the early recovery of its unexpired reservation,
-  # which records an order or rejection in Redis, and resends a lost message once. Leave it
-  # unset, and that takes seconds. Any value makes every buyer wait for it.
+  # Minimum time between sending a message and the early recovery of its unexpired
+  # reservation, which records an order or rejection in Redis, and resends a lost message
+  # once. Raise it to give an asynchronous PostgreSQL standby time to catch up.
   # 0: do nothing before expiry.
   # Reloadable.
-  # first_look: 30s
+  first_look: 1ms
   # How to handle a reservation whose message is proven absent. resend: resend up to
   # max_resends times, then release. release: release immediately.
   # One of: resend, release.

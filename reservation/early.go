@@ -10,38 +10,31 @@ import (
 
 // EarlyDelay is how long early recovery leaves a reservation alone. Each feed has its own.
 type EarlyDelay struct {
-	enqueued time.Duration // since it became ENQUEUED; 0: an order or a rejection needs neither a delay nor that status
-	settle   time.Duration // since the last send attempt, before a resend
+	age    time.Duration // since the send
+	settle time.Duration // since the last send attempt, before a resend
 }
 
-// FollowsHints reports whether early recovery acts ahead of its walk. Setting FirstLook, even to its default, turns that off.
-func (p Policy) FollowsHints() bool {
-	return !p.FirstLookSet && p.FirstLook == DefaultPolicy().FirstLook
-}
+// RecoversEarly reports whether anything is done before a reservation expires.
+func (p Policy) RecoversEarly() bool { return p.FirstLook > 0 }
 
 // ResendsEarly reports whether the policy allows the early resend.
 func (p Policy) ResendsEarly() bool { return p.LostMessage == LostMessageResend && p.MaxResends > 0 }
 
+// UsualWait is how long a consumer may take to answer before anything seems wrong.
+const UsualWait = 30 * time.Second
+
+// WalkAge is the time from a send until the walk acts. Only the hints act sooner.
+func (p Policy) WalkAge() time.Duration { return max(p.FirstLook, UsualWait) }
+
 // WalkDelay is the delay for the reservations that the walk finds.
-func (p Policy) WalkDelay() EarlyDelay { return EarlyDelay{enqueued: p.FirstLook, settle: p.Settle} }
+func (p Policy) WalkDelay() EarlyDelay { return EarlyDelay{age: p.WalkAge(), settle: p.Settle} }
 
-// rushSettle replaces the default Settle for the hints. That wait protects a release, whereas a second copy is harmless.
-const rushSettle = 2 * time.Second
-
-// HintDelay is the delay for the reservations that the hints find. It is the walk's where hints are not followed.
-func (p Policy) HintDelay() EarlyDelay {
-	switch {
-	case !p.FollowsHints():
-		return p.WalkDelay()
-	case p.Settle == DefaultPolicy().Settle:
-		return EarlyDelay{settle: rushSettle}
-	default:
-		return EarlyDelay{settle: p.Settle}
-	}
-}
+// HintDelay is the delay for the reservations that the hints find. They wait only a fifth of Settle, because that wait
+// protects a release, whereas a second copy is harmless.
+func (p Policy) HintDelay() EarlyDelay { return EarlyDelay{age: p.FirstLook, settle: p.Settle / 5} }
 
 // Resend is the time from a send to the early resend of its absent message.
-func (d EarlyDelay) Resend() time.Duration { return max(d.enqueued, d.settle) }
+func (d EarlyDelay) Resend() time.Duration { return max(d.age, d.settle) }
 
 // PlanEarly returns what early recovery does on the input's evidence, and the Redis time from which it may do so. That
 // is NowMS or later. It allows only those actions of [Decide] that neither fence nor open a task. ok is false if
@@ -58,7 +51,7 @@ func PlanEarly(in Input, delay EarlyDelay) (a Action, atMS int64, ok bool) {
 	case in.Messages.Deleted(): // the consumer may have read it before the broker deleted it, so there is no hurry
 		a = in.resend(in.Messages.Cause)
 		atMS, ok = in.EarlyResendMS(in.Policy.WalkDelay())
-	case in.Messages.State == MessageConsumed && in.Policy.FollowsHints():
+	case in.Messages.State == MessageConsumed:
 		// A consumer skips what lands on the offsets that a crashed broker reuses. But it may also have acknowledged
 		// the message before it orders, so this gets the walk's time too. Row 14 counts the release, if one follows.
 		a = in.act(10, VerbResend, nil, causeConsumed)
@@ -74,19 +67,6 @@ func PlanEarly(in Input, delay EarlyDelay) (a Action, atMS int64, ok bool) {
 	return a, atMS, true
 }
 
-// DecideEarly is what [PlanEarly] allows now in a shop that has set Policy.FirstLook. ok is false if the reservation is
-// left as it is.
-func DecideEarly(in Input) (a Action, ok bool) {
-	in.Policy.FirstLookSet = true
-
-	a, atMS, ok := PlanEarly(in, in.Policy.WalkDelay())
-	if !ok || atMS > in.NowMS {
-		return Action{}, false
-	}
-
-	return a, true
-}
-
 // markGrace is how long a gateway gets to mark its send. A quick consumer often answers before that.
 const markGrace = time.Second
 
@@ -94,14 +74,16 @@ const markGrace = time.Second
 func (in Input) earlyAnswerMS(delay EarlyDelay) (atMS int64, ok bool) {
 	r := &in.Member.Reservation
 
-	switch {
-	case delay.enqueued > 0:
-		return in.beforeExpiry(r.UpdatedAtMS+delay.enqueued.Milliseconds(), r.Status == StatusEnqueued)
-	case r.Status == StatusReserved:
-		return in.beforeExpiry(r.ReservedAtMS+markGrace.Milliseconds(), true)
-	default:
-		return in.beforeExpiry(in.NowMS, r.Status == StatusEnqueued || r.Status.Unsent())
+	if r.Status == StatusEnqueued {
+		return in.beforeExpiry(r.UpdatedAtMS+delay.age.Milliseconds(), true)
 	}
+
+	dueMS := r.LastAttemptMS() + delay.age.Milliseconds()
+	if r.Status == StatusReserved {
+		dueMS = max(dueMS, r.ReservedAtMS+markGrace.Milliseconds())
+	}
+
+	return in.beforeExpiry(dueMS, r.Status.Unsent())
 }
 
 // EarlyResendMS is the Redis time from which the reservation may get its one early resend, NowMS or later. It needs no
@@ -114,7 +96,7 @@ func (in Input) EarlyResendMS(delay EarlyDelay) (atMS int64, ok bool) {
 
 	unused := r.LastSentAtMS <= r.UpdatedAtMS || in.EarlySendBlocked // UpdatedAtMS is when it became ENQUEUED
 	sendable := in.Refusals < in.Policy.MaxRefusals && in.unbuildable() == nil
-	dueMS := max(r.UpdatedAtMS+delay.enqueued.Milliseconds(), r.LastAttemptMS()+delay.settle.Milliseconds())
+	dueMS := max(r.UpdatedAtMS+delay.age.Milliseconds(), r.LastAttemptMS()+delay.settle.Milliseconds())
 
 	return in.beforeExpiry(dueMS, r.Status == StatusEnqueued && in.Policy.ResendsEarly() && unused && sendable)
 }
@@ -124,7 +106,7 @@ func (in Input) beforeExpiry(dueMS int64, allowed bool) (atMS int64, ok bool) {
 	m := &in.Member
 	atMS = max(dueMS, in.NowMS)
 
-	return atMS, allowed && in.Policy.FirstLook > 0 && !m.Missing && m.Malformed == nil && atMS < m.Reservation.ExpiresAtMS
+	return atMS, allowed && in.Policy.RecoversEarly() && !m.Missing && m.Malformed == nil && atMS < m.Reservation.ExpiresAtMS
 }
 
 // Repeated reports whether the last send was the early resend of a message that had been consumed without a claim.

@@ -27,7 +27,7 @@ func TestDecideEarly(t *testing.T) {
 		"rejected":       {reservation.VerbCompensate, orders(reservation.OrderRejected)},
 		"orders unknown": {"", orders(reservation.OrderUnknown)},
 		"contradictory":  {"", orders(reservation.OrderContradictory)},
-		"consumed":       {"", message(reservation.MessageConsumed)},
+		"consumed":       {reservation.VerbResend, message(reservation.MessageConsumed)},
 		"dead": {"", func(in *input) {
 			in.Messages.State, in.Policy.DeadLetter = reservation.MessageDead, reservation.DeadLetterRelease
 		}},
@@ -62,8 +62,10 @@ func TestDecideEarly(t *testing.T) {
 			NowMS: sentMS + 30_000, Policy: reservation.DefaultPolicy(),
 		}
 		c.change(&in)
-		if a, ok := reservation.DecideEarly(in); ok != (c.want != "") || ok && (a.Verb != c.want || a.DeferMS != expiresMS) {
-			t.Errorf("%s: %+v, %t; want %q", name, a, ok, c.want)
+
+		a, atMS, ok := reservation.PlanEarly(in, in.Policy.WalkDelay())
+		if due := ok && atMS <= in.NowMS; due != (c.want != "") || (due && (a.Verb != c.want || a.DeferMS != expiresMS)) {
+			t.Errorf("%s: %+v, %t; want %q", name, a, due, c.want)
 		}
 	}
 }
@@ -89,13 +91,14 @@ func TestWhenEarlyRecoveryActs(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		change  func(*reservation.Input)
-		seconds [5]int64 // after the send, for each evidence
+		seconds [5]int64 // whole ones after the send, for each evidence
 	}{
 		"the defaults":          {func(*reservation.Input) {}, [5]int64{0, 2, 30, 30, never}},
-		"a shorter settle":      {func(in *reservation.Input) { in.Policy.Settle = 5 * time.Second }, [5]int64{0, 5, 30, 30, never}},
-		"a longer settle":       {func(in *reservation.Input) { in.Policy.Settle = time.Minute }, [5]int64{0, 60, 60, 60, never}},
-		"first_look: 30s":       {func(in *reservation.Input) { in.Policy.FirstLookSet = true }, [5]int64{30, 30, 30, never, never}},
-		"first_look: 1s":        {func(in *reservation.Input) { in.Policy.FirstLook = time.Second }, [5]int64{1, 10, 10, never, never}},
+		"a shorter settle":      {func(in *reservation.Input) { in.Policy.Settle = 5 * time.Second }, [5]int64{0, 1, 30, 30, never}},
+		"a longer settle":       {func(in *reservation.Input) { in.Policy.Settle = time.Minute }, [5]int64{0, 12, 60, 60, never}},
+		"first_look: 30s":       {func(in *reservation.Input) { in.Policy.FirstLook = 30 * time.Second }, [5]int64{30, 30, 30, 30, never}},
+		"first_look: 1s":        {func(in *reservation.Input) { in.Policy.FirstLook = time.Second }, [5]int64{1, 2, 30, 30, never}},
+		"first_look: 1m":        {func(in *reservation.Input) { in.Policy.FirstLook = time.Minute }, [5]int64{60, 60, 60, 60, never}},
 		"first_look: 0":         {func(in *reservation.Input) { in.Policy.FirstLook = 0 }, [5]int64{never, never, never, never, never}},
 		"max_resends: 0":        {func(in *reservation.Input) { in.Policy.MaxResends = 0 }, [5]int64{0, never, never, never, never}},
 		"lost_message: release": {func(in *reservation.Input) { in.Policy.LostMessage = reservation.LostMessageRelease }, [5]int64{0, never, never, never, never}},
@@ -109,9 +112,82 @@ func TestWhenEarlyRecoveryActs(t *testing.T) {
 			c.change(&in)
 
 			a, atMS, ok := reservation.PlanEarly(in, in.Policy.HintDelay())
-			if want := c.seconds[i]; ok != (want != never) || (ok && atMS != sentMS+1000*want) || a.Verb == reservation.VerbRelease {
+			if want := c.seconds[i]; ok != (want != never) || (ok && (atMS-sentMS)/1000 != want) || a.Verb == reservation.VerbRelease {
 				t.Errorf("%s, with %+v: %+v after %d ms, %t; want it after %d s", name, e, a, atMS-sentMS, ok, want)
 			}
 		}
 	}
+}
+
+// An hour stands for "not before the expiry".
+func TestALongerWaitNeverActsEarlier(t *testing.T) {
+	const sentMS = 1_000_000
+
+	waits := []time.Duration{time.Nanosecond, time.Millisecond, 2 * time.Millisecond}
+	for _, seconds := range []time.Duration{1, 2, 9, 10, 11, 29, 30, 31, 149, 150, 151, 3600} {
+		waits = append(waits, seconds*time.Second)
+	}
+
+	// actsAfter is the time from the last send until the feed acts.
+	actsAfter := func(in reservation.Input, feed func(reservation.Policy) reservation.EarlyDelay, firstLook, settle time.Duration) time.Duration {
+		in.Policy.FirstLook = firstLook
+		in.Policy.Settle = settle
+
+		if _, atMS, ok := reservation.PlanEarly(in, feed(in.Policy)); ok {
+			return time.Duration(atMS-sentMS) * time.Millisecond
+		}
+
+		return time.Hour
+	}
+
+	for name, in := range earlyInputs(sentMS) {
+		onlyWalk := in.Messages.State == reservation.MessageConsumed || in.Messages.Deleted()
+
+		for i, firstLook := range waits {
+			for j, settle := range waits {
+				hints := actsAfter(in, reservation.Policy.HintDelay, firstLook, settle)
+				walk := actsAfter(in, reservation.Policy.WalkDelay, firstLook, settle)
+
+				if hints < firstLook.Truncate(time.Millisecond) || walk < max(hints, 30*time.Second) || (onlyWalk && hints != walk) {
+					t.Errorf("%s, first_look %s, settle %s: the hints act after %s, and the walk after %s", name, firstLook, settle, hints, walk)
+				}
+
+				for _, longer := range [][2]time.Duration{{waits[min(i+1, len(waits)-1)], settle}, {firstLook, waits[min(j+1, len(waits)-1)]}} {
+					if actsAfter(in, reservation.Policy.HintDelay, longer[0], longer[1]) < hints ||
+						actsAfter(in, reservation.Policy.WalkDelay, longer[0], longer[1]) < walk {
+						t.Errorf("%s: first_look and settle of %s act earlier than %s and %s", name, longer, firstLook, settle)
+					}
+				}
+			}
+		}
+	}
+}
+
+// earlyInputs has each evidence on which early recovery acts, for a reservation in each status whose last send was at sentMS.
+func earlyInputs(sentMS int64) map[string]reservation.Input {
+	none := reservation.OrderEvidence{State: reservation.OrderNone}
+	inputs := map[string]reservation.Input{}
+
+	for evidence, in := range map[string]reservation.Input{
+		"ordered":  {Orders: reservation.OrderEvidence{State: reservation.OrderExists}},
+		"rejected": {Orders: reservation.OrderEvidence{State: reservation.OrderRejected}},
+		"absent":   {Orders: none, Messages: reservation.MessageEvidence{State: reservation.MessageAbsent}},
+		"consumed": {Orders: none, Messages: reservation.MessageEvidence{State: reservation.MessageConsumed}},
+		"deleted":  {Orders: none, Messages: reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: reservation.CauseRetentionPassed}},
+	} {
+		for status, r := range map[string]reservation.Reservation{
+			"enqueued":            {Status: reservation.StatusEnqueued, UpdatedAtMS: sentMS},
+			"reserved":            {Status: reservation.StatusReserved, ReservedAtMS: sentMS, UpdatedAtMS: sentMS},
+			"of unknown outcome":  {Status: reservation.StatusSendUnknown, UpdatedAtMS: sentMS},
+			"sent by the scanner": {Status: reservation.StatusSendUnknown, LastSentAtMS: sentMS},
+		} {
+			r.ExpiresAtMS = sentMS + time.Hour.Milliseconds()
+			in.Member.Reservation = r
+			in.NowMS = sentMS
+			in.Policy = reservation.DefaultPolicy()
+			inputs[evidence+", "+status] = in
+		}
+	}
+
+	return inputs
 }

@@ -26,8 +26,7 @@ type Policy struct {
 	SendGrace       time.Duration // a RESERVED younger than this belongs to its gateway
 	Settle          time.Duration // an absence counts this long after the last send attempt
 	Recheck         time.Duration // the fencer's interval for what the scanner owns
-	FirstLook       time.Duration // early recovery's walk acts this long after the send; 0: nothing is done before the expiry
-	FirstLookSet    bool          // the shop has chosen FirstLook, even if it is the default
+	FirstLook       time.Duration // early recovery waits at least this long after the send; 0: nothing is done before the expiry
 	LostMessage     string        // LostMessageResend or LostMessageRelease
 	MaxResends      int64         // resends of a lost message before its release
 	DeadLetter      string        // DeadLetterHold or DeadLetterRelease
@@ -47,7 +46,7 @@ func DefaultPolicy() Policy {
 		SendGrace:       3 * time.Second,
 		Settle:          10 * time.Second,
 		Recheck:         30 * time.Second,
-		FirstLook:       30 * time.Second,
+		FirstLook:       time.Millisecond,
 		LostMessage:     LostMessageResend,
 		MaxResends:      3,
 		DeadLetter:      DeadLetterHold,

@@ -8,9 +8,11 @@
 // and acts. Two feeds bring it reservations:
 //
 //   - The [Walk] reads every undecided reservation, so it runs only every five seconds, and acts 30 seconds after the
-//     send (fencer.first_look). It also finds out what each buyer waits for, which the alarms need.
+//     send. It also finds out what each buyer waits for, which the alarms need.
 //   - The [Hints] follow only what is new, so they run every second. They act on an answer at once, and on a lost
-//     message after two seconds. Setting fencer.first_look turns them off.
+//     message after a fifth of fencer.settle.
+//
+// Neither acts until fencer.first_look has passed since the send.
 //
 // What the hints miss, or their brake holds back, is left to the walk, and what that misses to the scanner and the fencer.
 // Neither feed's memory is needed for safety, because each decision rests on a fresh read.

@@ -54,8 +54,15 @@ func (h *Hints) Confirm(ctx context.Context) *worker.Tally {
 	return tally
 }
 
-// decideAnswered returns the decisions for the reservations whose evidence confirms the hint.
+// decideAnswered returns the decisions for the reservations whose evidence confirms the hint. It postpones those that are too young.
 func (h *Hints) decideAnswered(ctx context.Context, refs []reservation.Ref, state reservation.OrderState, tally *worker.Tally) []worker.Case {
 	answered, _ := worker.Split(h.readWithOrders(ctx, refs, tally), func(in *reservation.Input) bool { return in.Orders.State == state })
+
+	for _, in := range answered {
+		if _, atMS, ok := reservation.PlanEarly(in, in.Policy.HintDelay()); ok && in.NowMS < atMS {
+			h.undecided.answerIn(in.Member.ID, time.Duration(atMS-in.NowMS)*time.Millisecond)
+		}
+	}
+
 	return h.actor().decide(answered)
 }

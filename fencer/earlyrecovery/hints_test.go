@@ -40,6 +40,46 @@ func TestAnAnswerShowsASecondAfterItsCommit(t *testing.T) {
 	}
 }
 
+func TestAnAnswerWaitsForFirstLookAndNoLonger(t *testing.T) {
+	for _, seconds := range []int{2, 10, 29, 30, 31, 120} {
+		inShop(t, func(s *shop) {
+			s.policy.FirstLook = time.Duration(seconds) * time.Second
+			winner := s.order(s.reserve("x"))
+			loser := s.refuse(s.reserve("x"))
+
+			s.run(seconds - 1)
+			s.want(enqueued, winner, loser)
+
+			s.run(2)
+			s.want(ordered, winner)
+			s.want(released, loser)
+
+			if s.load.records > 4 {
+				s.t.Errorf("first_look %d s: %d claims were read; want each of the two twice", seconds, s.load.records)
+			}
+		})
+	}
+}
+
+func TestAnAbsentMessageWaitsForFirstLookAndAFifthOfSettle(t *testing.T) {
+	for _, firstLook := range []time.Duration{time.Millisecond, 5 * time.Second, 25 * time.Second} {
+		for _, settle := range []time.Duration{time.Second, 9 * time.Second, 10 * time.Second, time.Minute, 5 * time.Minute} {
+			inShop(t, func(s *shop) {
+				s.policy.FirstLook = firstLook
+				s.policy.Settle = settle
+				b := s.reserve("x")
+				b.message.State = reservation.MessageAbsent
+				s.run(70)
+
+				want := max(firstLook, settle/5)
+				if after := b.resentAfter; len(after) != 1 || after[0] < want || after[0] > want+2*time.Second {
+					s.t.Errorf("first_look %s, settle %s: resent after %v, want %s", firstLook, settle, after, want)
+				}
+			})
+		}
+	}
+}
+
 func TestAReservationWithAShorterLifetimeIsFound(t *testing.T) {
 	inShop(t, func(s *shop) {
 		s.stall(2500)

@@ -23,7 +23,7 @@ type Seen struct {
 	Unsent, Expired, Stuck map[reservation.Scope]bool
 	// Unreleased counts by sale the reservations that the consumer has declined, and that hold a unit beyond their expiry.
 	Unreleased map[reservation.VersionID]int64
-	// Unanswered lists the reservations without a claim, from the age of [CountedFrom].
+	// Unanswered lists the reservations without a claim, from the age of [reservation.UsualWait].
 	Unanswered map[reservation.Scope][]worker.Unanswered
 }
 

@@ -19,9 +19,10 @@ import (
 type shop struct {
 	worker.Scopes // only Held is called
 
-	t     *testing.T
-	hints *earlyrecovery.Hints
-	ttl   time.Duration
+	t      *testing.T
+	hints  *earlyrecovery.Hints
+	ttl    time.Duration
+	policy reservation.Policy
 
 	buyers  map[string]*buyer
 	indexes map[reservation.Scope][]*buyer // by expiry
@@ -54,9 +55,10 @@ func inShop(t *testing.T, test func(s *shop)) {
 
 	synctest.Test(t, func(t *testing.T) {
 		s := &shop{t: t, ttl: 15 * time.Minute, buyers: map[string]*buyer{}, indexes: map[reservation.Scope][]*buyer{}}
+		s.policy = reservation.DefaultPolicy()
 		actor := &worker.Actor{Effects: s, Observe: func(context.Context) bool { return s.obstacle == observing }}
 		walk := &earlyrecovery.Walk{
-			Worker:  worker.Worker{Actor: actor, Scopes: s, SanityChecks: s, Policy: reservation.DefaultPolicy, Limits: worker.Limits{Batch: 1000}},
+			Worker:  worker.Worker{Actor: actor, Scopes: s, SanityChecks: s, Policy: func() reservation.Policy { return s.policy }, Limits: worker.Limits{Batch: 1000}},
 			Paused:  func(_ context.Context, job string) bool { return s.obstacle == job },
 			Settler: s, Sender: s, Consumers: s,
 		}

@@ -37,7 +37,7 @@ type answer struct {
 	retry
 
 	outcome reservation.Outcome
-	seenAt  time.Time
+	dueAt   time.Time // when it was seen, or the later time from which it may be recorded
 }
 
 // retry spaces the attempts at one reservation.
@@ -100,7 +100,7 @@ func (u *undecided) update(found listing, answers []worker.Answer) (ordered map[
 	ordered = map[sku]bool{}
 
 	for _, a := range answers {
-		u.answers[a.ID] = &answer{outcome: a.Outcome, seenAt: now}
+		u.answers[a.ID] = &answer{outcome: a.Outcome, dueAt: now}
 
 		of := sku{a.ActivityID, a.SKUID}
 		if m := u.members[a.ID]; m != nil {
@@ -127,7 +127,7 @@ func (u *undecided) prune(found listing, now time.Time) {
 	knowsAll := found.full && len(found.unread) == 0
 
 	maps.DeleteFunc(u.answers, func(id string, a *answer) bool {
-		return now.Sub(a.seenAt) > claimWindow || (knowsAll && u.members[id] == nil)
+		return now.Sub(a.dueAt) > claimWindow || (knowsAll && u.members[id] == nil)
 	})
 	maps.DeleteFunc(u.answeredAt, func(_ string, at time.Time) bool { return now.Sub(at) > maxBacklogAge })
 }
@@ -258,6 +258,17 @@ func (u *undecided) attemptAnswers(refs []reservation.Ref) {
 		if a := u.answers[ref.ID]; a != nil {
 			a.attempt()
 		}
+	}
+}
+
+// answerIn sets the wait before the next attempt to record an answer.
+func (u *undecided) answerIn(id string, wait time.Duration) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	if a := u.answers[id]; a != nil {
+		a.dueAt = time.Now().Add(wait)
+		a.retry = retry{notBefore: a.dueAt}
 	}
 }
 

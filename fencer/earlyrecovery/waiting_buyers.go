@@ -13,14 +13,6 @@ import (
 // This file finds out what each buyer without an answer waits for. A search of RocketMQ is expensive, so a round of the
 // walk first tries [round.explain]. It searches for the rest, and [round.searched] reads the result. [round.note] records either.
 
-// usualWait is how long a buyer may be without an answer before the walk asks why.
-const usualWait = 30 * time.Second
-
-// CountedFrom is the age from which a reservation without an answer counts as a buyer who waits.
-func CountedFrom(p reservation.Policy) time.Duration {
-	return min(cmp.Or(p.FirstLook, usualWait), usualWait)
-}
-
 // Besides the causes of [worker.Wait], a message may have reached the consumer. Then its buyer does not count as waiting.
 const (
 	declined  = "declined"  // the consumer has acknowledged it, and has written no claim

@@ -81,7 +81,7 @@ func (w *Walk) walk(ctx context.Context, in worker.Workable, tally *worker.Tally
 		Walk: w, actor: w.newActor(), missing: worker.NewTally(), done: tally,
 		readOnly: map[reservation.Scope]bool{}, found: map[reservation.Ref]buyer{}, presumed: map[int]int64{},
 	}
-	r.measures = sync.OnceValue(func() bool { return w.Policy().FirstLook <= 0 || r.actor.forbidden(ctx) })
+	r.measures = sync.OnceValue(func() bool { return !w.Policy().RecoversEarly() || r.actor.forbidden(ctx) })
 
 	for _, s := range in.Held {
 		r.readOnly[s] = true
@@ -153,10 +153,10 @@ func (r *round) handle(ctx context.Context, pages []reservation.Page, tally *wor
 	r.submit(ctx, sought)
 }
 
-// counted returns the reservations that await an answer, from the age of [CountedFrom].
+// counted returns the reservations that await an answer, from the age of [reservation.UsualWait].
 func (r *round) counted(pages []reservation.Page) []reservation.Input {
 	inputs, _ := worker.Split(r.actor.inputs(pages), func(in *reservation.Input) bool {
-		return awaitsAnswer(in) && in.NowMS >= in.Member.Reservation.ReservedAtMS+CountedFrom(in.Policy).Milliseconds()
+		return awaitsAnswer(in) && in.NowMS >= in.Member.Reservation.ReservedAtMS+reservation.UsualWait.Milliseconds()
 	})
 
 	// Only the walk repeats a send that no broker took. Each attempt counts towards the alert SeckillLostMessages,
@@ -179,7 +179,7 @@ func (r *round) submit(ctx context.Context, inputs []reservation.Input) {
 			r.answered.add(refOf(in))
 		}
 
-		if in.Orders.Cause == reservation.CauseOrderMissing && in.Policy.FirstLook > 0 && !r.readOnly[scope] {
+		if in.Orders.Cause == reservation.CauseOrderMissing && in.Policy.RecoversEarly() && !r.readOnly[scope] {
 			r.missing.Task(scope, in.Orders.Cause, in.Orders.Cause, in.Member.ID)
 		}
 	}

@@ -346,16 +346,16 @@ type Scanner struct {
 // Fencer is how expired reservations are settled.
 type Fencer struct {
 	Pass `yaml:",inline"`
-	// Time after the last send before a message counts as absent. 10s: the early resend waits 2s.
+	// Time after the last send before a message counts as absent. The early resend of a lost
+	// message waits only a fifth of it.
 	Settle time.Duration `yaml:"settle" reload:"yes"`
 	// Delay before rechecking a reservation that the scanner has not sent yet.
 	Recheck time.Duration `yaml:"recheck" reload:"yes"`
-	// Delay between sending a message and the early recovery of its unexpired reservation,
-	// which records an order or rejection in Redis, and resends a lost message once. Leave it
-	// unset, and that takes seconds. Any value makes every buyer wait for it.
+	// Minimum time between sending a message and the early recovery of its unexpired
+	// reservation, which records an order or rejection in Redis, and resends a lost message
+	// once. Raise it to give an asynchronous PostgreSQL standby time to catch up.
 	// 0: do nothing before expiry.
-	FirstLook    time.Duration `yaml:"first_look" reload:"yes"`
-	FirstLookSet bool          `yaml:"-"` // the shop has given a value, even if it is the default
+	FirstLook time.Duration `yaml:"first_look" reload:"yes"`
 	// How to handle a reservation whose message is proven absent. resend: resend up to
 	// max_resends times, then release. release: release immediately.
 	LostMessage string `yaml:"lost_message" oneof:"resend release" reload:"yes"`
@@ -713,7 +713,6 @@ func (c Config) Policy() reservation.Policy {
 		Settle:          c.Fencer.Settle,
 		Recheck:         c.Fencer.Recheck,
 		FirstLook:       c.Fencer.FirstLook,
-		FirstLookSet:    c.Fencer.FirstLookSet,
 		LostMessage:     c.Fencer.LostMessage,
 		MaxResends:      c.Fencer.MaxResends,
 		DeadLetter:      c.Fencer.DeadLetter,

@@ -60,7 +60,7 @@ func TestConfigFileIsDefault(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range fields {
-		if _, named := l.origins[f.path]; named == (f.service() != "" || f.path == firstLookPath) { // older daemons would reject the gateway's
+		if _, named := l.origins[f.path]; named == (f.service() != "") { // older daemons would reject the gateway's
 			t.Errorf("config.yaml names %s: %t", f.path, named)
 		}
 	}
@@ -123,9 +123,6 @@ func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflec
 			fmt.Fprintf(b, "%s%s:\n", indent, name)
 			writeStruct(t, b, docs, v.Field(i), prefix+name+".", wanted)
 			continue
-		}
-		if prefix+name == firstLookPath {
-			name = "# " + name
 		}
 		fmt.Fprintf(b, "%s%s: %s\n", indent, name, yamlValue(t, v.Field(i).Interface()))
 	}

@@ -248,7 +248,6 @@ func (l *loader) decode() Config {
 			reflect.ValueOf(&cfg).Elem().FieldByIndex(f.file).Set(reflect.ValueOf(value.file))
 		}
 	}
-	_, cfg.Fencer.FirstLookSet = l.values[firstLookPath]
 	return cfg
 }
 
@@ -344,12 +343,6 @@ func (c Config) Reload(next Config) (merged Config, taken, restart []string) {
 			restart = append(restart, f.path)
 		}
 	}
-
-	merged.Fencer.FirstLookSet = next.Fencer.FirstLookSet
-	if merged.Policy().FollowsHints() != c.Policy().FollowsHints() && !slices.Contains(taken, firstLookPath) {
-		taken = append(taken, firstLookPath)
-	}
-
 	return merged, taken, restart
 }
 
@@ -363,6 +356,3 @@ func (f field) rotated(now, next reflect.Value) bool {
 	}
 	return f.secret != secretConnection || sameDatabase(now.FieldByIndex(f.index).String(), next.FieldByIndex(f.index).String())
 }
-
-// firstLookPath is the one setting for which giving the default differs from giving nothing.
-const firstLookPath = "fencer.first_look"

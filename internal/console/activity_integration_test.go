@@ -148,8 +148,8 @@ func TestARushAndAWaitBetweenTwoSamplesAreCharted(t *testing.T) {
 	step(daemon.JobBacklog)
 	seen := earlyrecovery.Seen{Waits: worker.Waits{Waits: []worker.Wait{{Cause: worker.WaitUnsent, Buyers: 7, Longest: 45 * time.Second, Sale: s.spec.ID()}}}}
 	if err := errors.Join(
-		s.daemon.Monitor.RecordCheck(t.Context(), time.Now(), seen, reservation.Policy{}),
-		s.daemon.Monitor.RecordCheck(t.Context(), time.Now(), earlyrecovery.Seen{Complete: true}, reservation.Policy{}),
+		s.daemon.Monitor.RecordCheck(t.Context(), time.Now(), seen),
+		s.daemon.Monitor.RecordCheck(t.Context(), time.Now(), earlyrecovery.Seen{Complete: true}),
 	); err != nil {
 		t.Fatal(err)
 	}

@@ -64,7 +64,7 @@ func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
 	seen, tally := d.walk.Pass(ctx)
 	tally.Failed(schedule.Detect(ctx, taskkind.ConsumerWatch, func(ctx context.Context) error { return d.consumerWatch.Review(ctx, seen) }))
 	d.recordPass(tally)
-	if err := d.Monitor.RecordCheck(ctx, began, seen, d.policy()); err != nil {
+	if err := d.Monitor.RecordCheck(ctx, began, seen); err != nil {
 		return tally.Counts(), errors.Join(tally.Err(), err)
 	}
 	return tally.Counts(), tally.Err()
@@ -101,7 +101,7 @@ func (d *Daemon) hintJobs() []schedule.Job {
 
 func (d *Daemon) hintJob(name string, offset time.Duration, part func(context.Context) *worker.Tally) schedule.Job {
 	run := func(ctx context.Context) *worker.Tally {
-		if !d.policy().FollowsHints() {
+		if !d.policy().RecoversEarly() {
 			return worker.NewTally()
 		}
 
@@ -138,7 +138,7 @@ func (d *Daemon) hintJob(name string, offset time.Duration, part func(context.Co
 
 // wantsHints asks no server, so an idle daemon pays nothing for the hints.
 func (d *Daemon) wantsHints() bool {
-	wanted := d.scopes.SawUndecided() && d.policy().FollowsHints()
+	wanted := d.scopes.SawUndecided() && d.policy().RecoversEarly()
 	if !wanted {
 		d.hints.Idle()
 	}

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -32,7 +33,7 @@ type failoverSale struct {
 	*sale
 	lostAnswers
 
-	marks bool // the consumer marks Redis, and the hints are off
+	marks bool // the consumer marks Redis, and early recovery leaves that to it
 	ids   []string
 }
 
@@ -95,7 +96,9 @@ func newFailoverSale(t *testing.T, stack *devstack.Stack, lost lostAnswers, mark
 	t.Helper()
 
 	s := newSale(t, stack, unhurried, busy, comparing).beside(failoverUnits)
-	s.config.Fencer.FirstLookSet = marks
+	if marks {
+		s.config.Fencer.FirstLook = 30 * time.Second
+	}
 
 	if lost.largeRow {
 		s.exec(`UPDATE shop.stock SET total = 100 WHERE activity_id = $1`, s.scope.ActivityID)

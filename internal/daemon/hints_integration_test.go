@@ -69,7 +69,8 @@ func TestWhatStopsAFastRelease(t *testing.T) {
 
 	for name, forbid := range map[string]func(*sale){
 		"nothing":            func(*sale) {},
-		"first_look is set":  func(s *sale) { s.config.Fencer.FirstLookSet = true },
+		"first_look: 30m":    func(s *sale) { s.config.Fencer.FirstLook = 30 * time.Minute },
+		"first_look: 0":      func(s *sale) { s.config.Fencer.FirstLook = 0 },
 		"walk paused":        pause(daemon.JobEarlyRecovery),
 		"fencer paused":      pause(daemon.JobFencer),
 		"compensator paused": pause(daemon.JobCompensator),
@@ -150,5 +151,14 @@ func TestTheHintsResendOnlyAnAbsentMessage(t *testing.T) {
 	}
 }
 
-// tooYoungForTheWalk stays so on a slow machine, because it is dated in the future.
-func (s *sale) tooYoungForTheWalk() string { return s.enqueued(-time.Hour / 2) }
+// tooYoungForTheWalk stays so on a slow machine, because it is dated in the future. Its send is in the past.
+func (s *sale) tooYoungForTheWalk() string {
+	s.t.Helper()
+
+	id := s.enqueued(time.Second)
+	if err := s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "reserved_at_ms", time.Now().Add(time.Hour/2).UnixMilli()).Err(); err != nil {
+		s.t.Fatal(err)
+	}
+
+	return id
+}

@@ -31,7 +31,7 @@ func TestSlowTheHintsAddLittleLoad(t *testing.T) {
 	backlog := stacktest.Bulk(100_000)
 	with := newLoadedSale(t, backlog, func(*config.Config) {})
 	without := newLoadedSale(t, backlog, func(c *config.Config) {
-		c.Fencer.FirstLookSet = true
+		c.Fencer.FirstLook = 0 // the walk still measures
 		c.RocketMQ = with.config.RocketMQ
 	})
 

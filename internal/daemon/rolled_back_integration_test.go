@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/reservation"
@@ -14,9 +13,8 @@ import (
 
 func TestTheWalkReportsADeletedOrderAndReleasesNothing(t *testing.T) {
 	t.Parallel()
-	s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.Fencer.FirstLook = time.Millisecond })
-	id := s.reserve(stacktest.Patience)
-	s.walk(id, reservation.StatusEnqueued)
+	s := newSale(t, stacktest.Shared(t))
+	id := s.enqueued(time.Minute)
 	s.mustOrder(id)
 	s.exec(`DELETE FROM shop.orders`)
 	d := s.open()

@@ -175,11 +175,10 @@ func TestBuyersWaitUntilTheConsumerHasPassedTheirMessages(t *testing.T) {
 func TestABacklogCostsNoSearch(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
-		c.Fencer.FirstLook = time.Millisecond
 		c.Fencer.Settle = time.Hour
 		c.Fencer.BackoffMax = time.Hour
 	})
-	s.queued(20, time.Second)
+	s.queued(20, time.Minute)
 	metrics := telemetry.NewMetrics("test")
 	d := s.open(func(o *daemon.Options) { o.Metrics = metrics })
 	searched := func() (n float64) {
@@ -200,7 +199,7 @@ func TestABacklogCostsNoSearch(t *testing.T) {
 	if n := searched(); n != 0 {
 		t.Errorf("%g messages were searched for", n)
 	}
-	s.enqueued(time.Second) // now more buyers wait than the backlog holds
+	s.enqueued(time.Minute) // now more buyers wait than the backlog holds
 	s.checksUntil(d, map[string]int{worker.WaitQueued: 20, worker.WaitLost: 1})
 	first := searched()
 	s.checksUntil(d, map[string]int{worker.WaitQueued: 20, worker.WaitLost: 1})

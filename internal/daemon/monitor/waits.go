@@ -35,7 +35,7 @@ type lastWaits struct {
 
 // RecordCheck exports and stores the result of early recovery's walk, and resolves the tasks whose cause has cleared.
 // An incomplete check may report waiting buyers, but never that there are none.
-func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen earlyrecovery.Seen, policy reservation.Policy) error {
+func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen earlyrecovery.Seen) error {
 	if err := m.countHalted(ctx, &seen); err != nil {
 		m.metrics.WaitsUnknown()
 		return err
@@ -56,7 +56,7 @@ func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen earlyre
 		return err
 	}
 
-	coveredUntil := began.Add(-earlyrecovery.CountedFrom(policy))
+	coveredUntil := began.Add(-reservation.UsualWait)
 	review := func(ctx context.Context) error { return m.resolveAnswered(ctx, coveredUntil, seen) }
 
 	return errors.Join(err, schedule.Detect(ctx, taskkind.BuyerWaits, review))

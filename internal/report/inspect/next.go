@@ -52,8 +52,10 @@ func (now situation) next(e Explanation, c config.Config) Next {
 func earlyRecovery(in reservation.Input, c config.Config) (_ reservation.Action, atMS int64, every time.Duration, ok bool) {
 	a, atMS, ok := reservation.PlanEarly(in, in.Policy.HintDelay())
 
+	hintsResend := in.Messages.State == reservation.MessageAbsent && in.Policy.HintDelay().Resend() < in.Policy.WalkDelay().Resend()
+
 	every = worker.WalkEvery
-	if in.Policy.FollowsHints() && (a.Verb != reservation.VerbResend || in.Messages.State == reservation.MessageAbsent) {
+	if a.Verb != reservation.VerbResend || hintsResend {
 		every = c.Fencer.Every
 	}
 

@@ -19,8 +19,8 @@ import (
 func InProgress(p reservation.Policy) func(reservation.Reservation) bool {
 	return func(r reservation.Reservation) bool {
 		dueMS := r.ExpiresAtMS
-		if p.FirstLook > 0 || r.Status != reservation.StatusEnqueued {
-			dueMS = min(dueMS, r.UpdatedAtMS+p.FirstLook.Milliseconds())
+		if p.RecoversEarly() || r.Status != reservation.StatusEnqueued {
+			dueMS = min(dueMS, r.UpdatedAtMS+p.WalkAge().Milliseconds())
 		}
 		return time.Since(time.UnixMilli(dueMS)) < worker.LongWait
 	}

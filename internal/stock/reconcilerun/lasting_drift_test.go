@@ -62,6 +62,9 @@ func TestWorkIsInProgressUntilTheDaemonIsOverdue(t *testing.T) {
 		firstLook, age time.Duration
 		want           bool
 	}{
+		{time.Millisecond, 75 * time.Second, true}, // the walk's 30 seconds come first
+		{time.Millisecond, 2 * time.Minute, false},
+		{5 * time.Minute, 5 * time.Minute, true},
 		{30 * time.Second, time.Second, true},
 		{30 * time.Second, 2 * time.Minute, false},
 		{0, 10 * time.Minute, true},

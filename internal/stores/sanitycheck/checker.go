@@ -153,7 +153,7 @@ func (c *Checker) forgetEmptySamples(cases []worker.Case) {
 
 	for i := range cases {
 		in := &cases[i].Input
-		if in.Orders.State != reservation.OrderRejected || in.NowMS >= in.Member.Reservation.ReservedAtMS+in.Policy.FirstLook.Milliseconds() {
+		if in.Orders.State != reservation.OrderRejected || in.NowMS >= in.Member.Reservation.ReservedAtMS+in.Policy.WalkAge().Milliseconds() {
 			continue
 		}
 

@@ -79,7 +79,7 @@ func openOneRowShop(t *testing.T, settings ...string) *oneRowShop {
 	s.CreateSale(plainshop.SKU, 100, 1)
 
 	s.StartGateway("RECONCILER_SCANNER_SEND_GRACE=" + stacktest.Patience.String())
-	s.StartDaemon("RECONCILER_FENCER_EVERY=100ms", "RECONCILER_FENCER_FIRST_LOOK=200ms", "RECONCILER_FENCER_SETTLE=200ms")
+	s.StartDaemon("RECONCILER_FENCER_EVERY=100ms", "RECONCILER_FENCER_SETTLE=200ms")
 
 	return s
 }

@@ -50,7 +50,7 @@ func sellAFewUnits(t *testing.T, consumer plainshop.ConsumerKind) { //nolint:the
 
 	// The daemon resends the lost message, and resells the unit of a cancelled order.
 	shop.Cancel(crowd.Clicks()[0].Last().OrderID)
-	shop.StartDaemon("RECONCILER_FENCER_EVERY=100ms", "RECONCILER_FENCER_FIRST_LOOK=200ms", "RECONCILER_FENCER_SETTLE=200ms",
+	shop.StartDaemon("RECONCILER_FENCER_EVERY=100ms", "RECONCILER_FENCER_SETTLE=200ms",
 		"RECONCILER_RETURNS_ENABLED=true", "RECONCILER_RETURNS_EVERY=100ms", "RECONCILER_RETURNS_GRACE=100ms")
 	awaitOutcomes()
 	shop.AwaitBalance(plainshop.SKU)

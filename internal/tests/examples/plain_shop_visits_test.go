@@ -22,7 +22,7 @@ func TestSlowBuyersReturnToThePlainShop(t *testing.T) {
 	ctx := t.Context()
 	shop := plainshop.Open(t, stacktest.Shared(t), plainshop.Options{Settings: plainshop.Patient()})
 	shop.CreateSale(plainshop.SKU, 10, 1)
-	daemon := shop.StartDaemon("RECONCILER_FENCER_EVERY=100ms", "RECONCILER_FENCER_FIRST_LOOK=200ms")
+	daemon := shop.StartDaemon("RECONCILER_FENCER_EVERY=100ms")
 	gateway := shop.StartGateway()
 	shop.WatchPostgres()
 

@@ -62,7 +62,9 @@ func (w *world) configure(s step) {
 	w.settings.Transfer.FillDeficit = cmp.Or(s.option("fill"), config.FillAuto)
 	w.settings.Scanner.Unsent = cmp.Or(s.option("unsent"), w.settings.Scanner.Unsent)
 	w.settings.Fencer.LostMessage = cmp.Or(s.option("lost_message"), w.settings.Fencer.LostMessage)
-	w.settings.Fencer.FirstLookSet = s.option("hints") == "off"
+	if age := s.option("first_look"); age != "" {
+		w.settings.Fencer.FirstLook = w.span(age)
+	}
 	if s.option("polls") != "" {
 		c, pause := &w.settings, w.span(s.option("polls"))
 		c.Scanner.Every, c.Fencer.Every, c.Compensator.Every, c.Transfer.Every = pause, pause, pause, pause

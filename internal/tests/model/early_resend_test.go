@@ -13,6 +13,10 @@ func TestEarlyResend(t *testing.T) {
 
 	check[sentPurchase](t, map[string]configuration[m]{
 		"the rules in force":                 {model: m{}},
+		"first_look: 10s":                    {model: m{firstLook: afterSettle}},
+		"first_look: 30s":                    {model: m{firstLook: afterUsualWait}},
+		"the hints ignore first_look":        {breaks: "before first_look", model: m{firstLook: afterUsualWait, hintsIgnoreAge: true}},
+		"first_look spares consumed ones":    {breaks: "one fault", model: m{firstLook: afterUsualWait, onlyAbsent: true}},
 		"an absence waits for settle":        {breaks: "after the rush", model: m{waitsForSettle: true}},
 		"a lagging index proves an absence":  {breaks: "needless copy", model: m{trustsIndex: true}},
 		"a consumed message is not resent":   {breaks: "one fault", model: m{onlyAbsent: true}},
@@ -25,8 +29,11 @@ func TestEarlyResend(t *testing.T) {
 }
 
 type resendRules struct {
+	firstLook sendAge
+
 	waitsForSettle, trustsIndex, onlyAbsent, repeatsAtOnce  bool // planted faults
 	unrecorded, restartsMinute, queuedIsHealthy, addsCounts bool
+	hintsIgnoreAge                                          bool
 }
 
 // sendAge is the time since the gateway's send.
@@ -36,7 +43,7 @@ const (
 	justSent sendAge = iota
 	afterTwoSeconds
 	afterSettle
-	afterFirstLook
+	afterUsualWait
 	afterAMinute
 	afterExpiry
 )
@@ -48,7 +55,7 @@ const (
 	copyUnindexed copyState = iota // the broker has it, and no search would find it yet
 	copyQueued
 	copyLost
-	copyInWork // the consumer has acknowledged it, and commits its order within the first look
+	copyInWork // the consumer has acknowledged it, and commits its order within the usual wait
 	copyPassed // it was skipped or dropped
 )
 
@@ -62,6 +69,7 @@ type sentPurchase struct {
 	recorded       bool // the early resend is on record
 	repeated       bool // it was that of a consumed message
 	needless, late bool
+	premature      bool
 }
 
 func (resendRules) start() sentPurchase { return sentPurchase{} }
@@ -71,14 +79,17 @@ func (m resendRules) recoverEarly(p *sentPurchase) {
 	absent := p.newest == copyLost || (p.newest == copyUnindexed && m.trustsIndex)
 	absentDue := p.age >= afterSettle || (p.age >= afterTwoSeconds && !m.waitsForSettle)
 	consumed := (p.newest == copyInWork || p.newest == copyPassed) && !m.onlyAbsent
-	consumedDue := p.age >= afterFirstLook || m.repeatsAtOnce
+	consumedDue := p.age >= afterUsualWait || m.repeatsAtOnce
 
 	due := (absent && absentDue) || (consumed && consumedDue)
-	if !due || p.claim != unclaimed || p.recorded || p.age == afterExpiry {
+	oldEnough := p.age >= m.firstLook || m.hintsIgnoreAge
+
+	if !due || !oldEnough || p.claim != unclaimed || p.recorded || p.age == afterExpiry {
 		return
 	}
 
 	p.needless = p.newest == copyUnindexed || p.newest == copyInWork
+	p.premature = p.age < m.firstLook
 	p.resends++
 	p.recorded = true
 	p.repeated = consumed
@@ -88,7 +99,7 @@ func (m resendRules) recoverEarly(p *sentPurchase) {
 // tick lets time pass, after the daemon has had its turn.
 func (m resendRules) tick(p *sentPurchase) {
 	m.recoverEarly(p)
-	p.late = p.late || (p.age == afterTwoSeconds && p.newest == copyLost && p.resends == 0)
+	p.late = p.late || (p.age == max(afterTwoSeconds, m.firstLook) && p.newest == copyLost && p.resends == 0)
 
 	if p.newest == copyInWork && p.age >= afterSettle {
 		p.claim = claimOrder
@@ -122,7 +133,7 @@ func (m resendRules) next(s *steps[sentPurchase]) {
 
 	s.try("order", "", func(p *sentPurchase) { p.claim = claimOrder })
 
-	if from.age < afterFirstLook {
+	if from.age < afterUsualWait {
 		s.try("acknowledge first", "", func(p *sentPurchase) { p.newest = copyInWork })
 	}
 
@@ -156,6 +167,8 @@ func (m resendRules) violation(p sentPurchase) string {
 		return "a second early resend"
 	case p.needless:
 		return "a needless copy"
+	case p.premature:
+		return "a resend before first_look"
 	case p.late:
 		return "a lost message is resent only after the rush"
 	case p.claim == claimFenced && p.losses+p.passes == 1:

@@ -22,7 +22,6 @@ func TestTheWalkSharesItsRoundTrips(t *testing.T) {
 	const n = 300
 	scopes := s.create(n, 1)
 	s.base.CreateTopic(1)
-	s.base.Config.Fencer.FirstLook = time.Nanosecond
 	d := s.openDaemon(config.ModeAct)
 	d.RedisClients().Reading.AddHook(&s.trips)
 	d.RedisClients().Mutating.AddHook(&s.trips)
@@ -43,6 +42,11 @@ func TestTheWalkSharesItsRoundTrips(t *testing.T) {
 		skus, ids = append(skus, scope.SKUID), append(ids, "waits-"+scope.SKUID+"-0")
 	}
 	s.order(1, skus, ids, "PAID")
+
+	sentMS := time.Now().Add(-reservation.UsualWait).UnixMilli()
+	for i, scope := range scopes {
+		s.must(d.RedisClients().Mutating.HSet(t.Context(), scope.ReservationKey(ids[i]), "reserved_at_ms", sentMS, "updated_at_ms", sentMS).Err())
+	}
 
 	observer := s.openDaemon(config.ModeObserve)
 	hashes := 0

@@ -41,7 +41,7 @@ its disk is {n} % full: 磁盘已用 {n}%
 '{name} is valid until {time}: it has expired': '{name} 有效期至 {time}：已过期'
 '{name} is valid until {time}: after that, new connections will fail': '{name} 有效期至 {time}：之后将无法建立新连接'
 fencer.first_look is 0, so refused units and lost messages wait until their reservations expire. Remove the setting to recover them within seconds: fencer.first_look 为 0，被拒单的库存和丢失的消息要等到预占过期才会恢复。删除该配置即可在数秒内恢复
-fencer.first_look is set, so refused units and lost messages wait for {time} and up to 20 seconds more. Remove the setting to recover them within seconds: 已设置 fencer.first_look，被拒单的库存和丢失的消息要等待 {time}，之后最多再等 20 秒。删除该配置即可在数秒内恢复
+fencer.first_look makes refused units and lost messages wait for at least {time}. Remove the setting to recover them within seconds: fencer.first_look 使被拒单的库存和丢失的消息至少要等待 {time}。删除该配置即可在数秒内恢复
 renew the certificate: 请更新证书
 'no run has succeeded for over a minute: {error}': 已超过一分钟没有成功运行：{error}
 'some problems may go unreported: {error}': 部分问题可能漏报：{error}
