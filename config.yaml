@@ -342,8 +342,9 @@ returns:
   grace: 10s
   # Circuit breaker for reselling. Above this limit, a bucket's returns halt until an
   # operator resolves the return_storm task. Unpaid orders from one rush are all cancelled
-  # at about the same time, so the default limit does not apply while the shop's counter
-  # matches its orders.
+  # at about the same time, so the limit does not apply while the shop's counter matches
+  # its orders. It always applies if it is tighter than the default in any part: a lower
+  # percent, a lower min or a longer window.
   max_return:
     # Percentage of the bucket's reserved units at the start of the window.
     # Reloadable.
@@ -389,8 +390,8 @@ reconcile:
   # off: only report them.
   # One of: off, auto.
   repair: auto
-  # Maximum repairs per pass. The rest wait for the next pass. At its default value, the
-  # limit does not apply to restoring what Redis has lost. Any other value limits all repairs.
+  # Maximum repairs per pass. The rest wait for the next pass. A limit of 1000 or more does
+  # not apply to restoring what Redis has lost. A lower one limits all repairs.
   max_repairs: 1000
   # How long reports are kept in PostgreSQL and report_dir. After this, the daemon deletes
   # its own consistent quick reports, and a purge deletes the others. The newest finished

@@ -11,7 +11,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestOnlyAChangedLimitDelaysRestores(t *testing.T) {
+func TestOnlyALoweredLimitDelaysRestores(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
 	s.inRedis("hset", reservation.DefaultKeyspace.Reservation(s.sale, "zoe"), "order_id", "o-zoe") // or filling it in would be one of the repairs
@@ -26,7 +26,7 @@ func TestOnlyAChangedLimitDelaysRestores(t *testing.T) {
 	s.run(exitDrift, "run --once")
 	s.wantStock(s.sale, "ACTIVE", 2007, 3)
 
-	s.set("RECONCILE_MAX_REPAIRS=1000") // as in an installed config.yaml
+	s.set("RECONCILE_MAX_REPAIRS=1001") // still fewer than are left
 	s.run(exitDone, "run --once")
 	s.wantStock(s.sale, "ACTIVE", 2009-lost, 1+lost)
 }

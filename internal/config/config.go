@@ -426,8 +426,9 @@ type Returns struct {
 	Grace time.Duration `yaml:"grace"`
 	// Circuit breaker for reselling. Above this limit, a bucket's returns halt until an
 	// operator resolves the return_storm task. Unpaid orders from one rush are all cancelled
-	// at about the same time, so the default limit does not apply while the shop's counter
-	// matches its orders.
+	// at about the same time, so the limit does not apply while the shop's counter matches
+	// its orders. It always applies if it is tighter than the default in any part: a lower
+	// percent, a lower min or a longer window.
 	MaxReturn MaxReturn `yaml:"max_return"`
 }
 
@@ -493,8 +494,8 @@ type Reconcile struct {
 	// How to handle findings that are provably safe to repair. auto: repair them in act mode.
 	// off: only report them.
 	Repair string `yaml:"repair" oneof:"off auto"`
-	// Maximum repairs per pass. The rest wait for the next pass. At its default value, the
-	// limit does not apply to restoring what Redis has lost. Any other value limits all repairs.
+	// Maximum repairs per pass. The rest wait for the next pass. A limit of 1000 or more does
+	// not apply to restoring what Redis has lost. A lower one limits all repairs.
 	MaxRepairs int `yaml:"max_repairs"`
 	// How long reports are kept in PostgreSQL and report_dir. After this, the daemon deletes
 	// its own consistent quick reports, and a purge deletes the others. The newest finished

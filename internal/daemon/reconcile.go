@@ -148,8 +148,7 @@ func (d *Daemon) request(ctx context.Context, deep bool) reconcilerun.Request {
 	}
 	if c.Reconcile.Repair == config.RepairAuto && !d.Stores.Mode.Observes(ctx) {
 		q.Options.Repair = reconcilerun.RepairOptions(c, d.keeper(d.reconciling), actor, c.Reconcile.MaxRepairs, func(int) bool { return true })
-		// Installed configuration files spell out the default, so only another value shows an operator's choice.
-		q.Options.Repair.UnlimitedRestores = c.Reconcile.MaxRepairs == config.Default().Reconcile.MaxRepairs
+		q.Options.Repair.UnlimitedRestores = !c.Reconcile.LimitsRestores()
 	}
 	return q
 }

@@ -3,13 +3,12 @@ package reselling
 import (
 	"context"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// waiver is the evidence for lifting the default returns.max_return. That limit guards against an order view that calls paid
+// waiver is the evidence for lifting returns.max_return. That limit guards against an order view that calls paid
 // orders cancelled. Such orders restock nothing, so a stock row that has followed the cancellations speaks against them.
 type waiver struct {
 	agrees bool // the row matches the active orders, but for a difference that needs no approval
@@ -39,7 +38,7 @@ func (w waiver) tolerates(difference int64) bool {
 
 // waivesLimit reports whether the scope may return more units than max_return allows.
 func (s *sweep) waivesLimit(ctx context.Context, v *version, scope reservation.Scope) (bool, error) {
-	if s.policy.MaxReturn != config.Default().Returns.MaxReturn {
+	if s.policy.MaxReturn.Hard() {
 		return false, nil
 	}
 

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"testing"
+	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/stock/reselling"
 )
@@ -84,6 +86,30 @@ func TestOnlyARowThatShowsTheRestockWaivesMaxReturn(t *testing.T) {
 			s.equal("available", s.available(), c.returned)
 			s.equal("halted", out.Count(reselling.ReasonMaxReturn) > 0, c.returned == 20)
 			s.equal("a task is open", len(s.tasks()) > 0, c.returned < 24)
+		})
+	}
+}
+
+// All 24 orders are cancelled and restocked, which is more than any of these limits allows.
+func TestRaisingMaxReturnKeepsItsWaiver(t *testing.T) {
+	t.Parallel()
+
+	for limit, returned := range map[config.MaxReturn]int64{
+		{Percent: 90, Min: 20, Window: 10 * time.Minute}: 24,
+		{Percent: 50, Min: 21, Window: 10 * time.Minute}: 24,
+		{Percent: 50, Min: 20, Window: 9 * time.Minute}:  24,
+		{Percent: 90, Min: 19, Window: 10 * time.Minute}: 21,
+		{Percent: 49, Min: 22, Window: 10 * time.Minute}: 22,
+		{Percent: 50, Min: 20, Window: time.Hour}:        20,
+	} {
+		t.Run(fmt.Sprint(limit), func(t *testing.T) {
+			s := newWarehouse(t, 24, 24, freeColumn)
+			s.settings.Returns.MaxReturn = limit
+			s.cancel(s.sell(24)...)
+
+			s.must(s.twice().Err)
+			s.equal("available", s.available(), returned)
+			s.equal("a task is open", len(s.tasks()) > 0, returned < 24)
 		})
 	}
 }
