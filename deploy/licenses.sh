@@ -8,7 +8,7 @@ for system in linux darwin; do
 	GOOS=$system "${GO:-go}" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/reconciler
 done | sort -u | while read -r path version dir; do
 	found=no
-	for text in "$dir"/LICEN[CS]E* "$dir"/COPYING* "$dir"/NOTICE*; do
+	for text in "$dir"/LICEN[CS]E* "$dir"/Licen[cs]e* "$dir"/COPYING* "$dir"/NOTICE*; do
 		if [[ -f $text ]]; then
 			printf '\n==== %s %s: %s\n\n' "$path" "$version" "$(basename "$text")"
 			cat "$text"
