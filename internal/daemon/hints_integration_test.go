@@ -156,7 +156,7 @@ func (s *sale) tooYoungForTheWalk() string {
 	s.t.Helper()
 
 	id := s.enqueued(time.Second)
-	if err := s.redis.HSet(s.t.Context(), s.scope.ReservationKey(id), "reserved_at_ms", time.Now().Add(time.Hour/2).UnixMilli()).Err(); err != nil {
+	if err := s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "reserved_at_ms", time.Now().Add(time.Hour/2).UnixMilli()).Err(); err != nil {
 		s.t.Fatal(err)
 	}
 

@@ -45,7 +45,7 @@ func TestTheWalkSharesItsRoundTrips(t *testing.T) {
 
 	sentMS := time.Now().Add(-reservation.UsualWait).UnixMilli()
 	for i, scope := range scopes {
-		s.must(d.RedisClients().Mutating.HSet(t.Context(), scope.ReservationKey(ids[i]), "reserved_at_ms", sentMS, "updated_at_ms", sentMS).Err())
+		s.must(d.RedisClients().Mutating.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(scope, ids[i]), "reserved_at_ms", sentMS, "updated_at_ms", sentMS).Err())
 	}
 
 	observer := s.openDaemon(config.ModeObserve)
