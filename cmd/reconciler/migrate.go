@@ -14,8 +14,6 @@ import (
 	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/internal/report/apitypes"
 	"github.com/seckill/reconciler/internal/setup/check"
-	"github.com/seckill/reconciler/internal/stores"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/migrations"
 )
@@ -40,7 +38,8 @@ func newMigrateUp(a *app) *cobra.Command {
 		Use:   "up",
 		Short: "Apply pending migrations",
 		Long: `Applies pending migrations. After logical replication it also sets the sequences of schema
-seckill.
+seckill. It changes nothing while a daemon runs that is too old for a pending migration, and
+names that daemon.
 
 Because pg_dump must read every table, read access to new tables is granted to the
 database owner and to each role that could read all of schema seckill. A warning lists any
@@ -72,30 +71,12 @@ func newMigrateDown(a *app) *cobra.Command {
 		Use:   "down",
 		Short: "Roll back the latest migration",
 		Long: `Rolls back the latest migration only. It refuses to drop claims or orders, or the order
-trigger while an order table uses it. It also refuses to drop anything in schema seckill
-while the mode is switched to observe, because an older binary would ignore the switch.`,
+trigger while an order table uses it.`,
 		Example: `  reconciler migrate down
   reconciler migrate down --with-reference   # the latest migration of schema shop`,
 		Args: args(),
 	}
-	return migrateSteps(a, cmd, "nothing to roll back", downUnlessSwitched)
-}
-
-// downUnlessSwitched is [migrations.Down], but refuses while the mode is switched to
-// observe. The rollback may drop the switch, and an older daemon would then act.
-func downUnlessSwitched(ctx context.Context, url string, o migrations.Options) ([]migrations.Migration, error) {
-	if !o.WithReference {
-		switch now, err := stores.ModeSwitch(ctx, url); {
-		case errors.Is(err, pgstore.ErrNoModeSwitch): // its migration is rolled back already
-		case err != nil:
-			return nil, err
-		case now.Observes():
-			return nil, fmt.Errorf("mode was switched to observe by %s (%s), and an older program does not know the switch: "+
-				"set mode: observe in the settings of every instance and restart them, then open the switch by "+
-				"`RECONCILER_MODE=act reconciler mode act --reason rollback`, and roll back", now.By, now.Reason)
-		}
-	}
-	return migrations.Down(ctx, url, o)
+	return migrateSteps(a, cmd, "nothing to roll back", migrations.Down)
 }
 
 // migrateFunc is [migrations.Up] or [migrations.Down].

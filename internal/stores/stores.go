@@ -223,16 +223,6 @@ func OpenPostgres(ctx context.Context, c config.Postgres, name string) (*pgstore
 	return store, nil
 }
 
-// ModeSwitch reads the mode's switch whatever the schema's version is, for a migration.
-func ModeSwitch(ctx context.Context, url string) (mode.Turn, error) {
-	store, err := pgstore.Open(ctx, config.Postgres{URL: url})
-	if err != nil {
-		return mode.Turn{}, err
-	}
-	defer store.Close()
-	return store.ModeSwitch(ctx)
-}
-
 // openPostgres prepares the pool. The first call connects.
 func (s *Stores) openPostgres(ctx context.Context, name string) error {
 	options := []pgstore.Option{pgstore.Named(name)}

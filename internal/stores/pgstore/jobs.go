@@ -127,10 +127,7 @@ func (s Jobs) TakeRunRequests(ctx context.Context) ([]string, error) {
 		UPDATE seckill.job SET run_requested_at = NULL, run_requested_by = NULL WHERE run_requested_at IS NOT NULL RETURNING name`)
 }
 
-// ErrNoModeSwitch means that the schema is older than the switch.
-var ErrNoModeSwitch = errors.New("the schema does not know the mode's switch: run \"reconciler migrate up\"")
-
-// ModeSwitch reads the switch. Errors: [ErrNoModeSwitch].
+// ModeSwitch reads the switch.
 func (s *Store) ModeSwitch(ctx context.Context) (mode.Turn, error) {
 	return readModeSwitch(ctx, s.pool)
 }
@@ -140,9 +137,6 @@ func readModeSwitch(ctx context.Context, db querier) (mode.Turn, error) {
 	err := db.QueryRow(ctx, `SELECT mode, switched_by, reason, switched_at FROM seckill.mode_switch`).Scan(&m.Mode, &m.By, &m.Reason, &m.At)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return mode.Turn{}, nil
-	}
-	if state := sqlState(err); state == "42P01" || state == "3F000" { // no such table, no such schema
-		return mode.Turn{}, fmt.Errorf("%w: %w", ErrNoModeSwitch, err)
 	}
 	m.At = m.At.UTC()
 	return m, failed("read the mode's switch", err)
