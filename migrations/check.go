@@ -64,8 +64,10 @@ func Check(ctx context.Context, db Querier) error {
 }
 
 func excludesThisProgram(oldest string) bool {
-	return !semver.IsValid("v"+oldest) || semver.Compare("v"+reconciler.Version(), "v"+oldest) < 0
+	return !semver.IsValid("v"+oldest) || isOlder(reconciler.Version(), oldest)
 }
+
+func isOlder(release, other string) bool { return semver.Compare("v"+release, "v"+other) < 0 }
 
 // checkAt is Check on a connection of its own.
 func checkAt(ctx context.Context, url string) error {

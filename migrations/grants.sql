@@ -9,7 +9,6 @@ GRANT EXECUTE ON ROUTINE seckill.check_fence_columns(regclass,name,name,jsonb) T
 GRANT EXECUTE ON ROUTINE seckill.claim_existing_orders(regclass,jsonb,text,boolean) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.claim_reservation(text,text,text,text) TO seckill_consumer;
 GRANT EXECUTE ON ROUTINE seckill.correct_order_numbers(text[]) TO seckill_daemon, seckill_operator;
-GRANT EXECUTE ON ROUTINE seckill.create_fence_triggers(regclass,name,text) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.create_fence_triggers(seckill.order_table) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.drop_fence_triggers(regclass) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.evidence_hash() TO seckill_daemon, seckill_operator;

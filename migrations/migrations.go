@@ -77,12 +77,16 @@ func Latest() int64 {
 // the server sees the seckill roles. Several Ups at once wait for each other.
 // It also sets the sequences that logical replication has left behind.
 // On a newer schema that this binary may run on, there is nothing to apply.
+// It changes nothing while a daemon runs that a pending step locks out.
 //
 // So that backups go on, it lets the database's owner read the new tables, and
 // every role that could read all earlier ones; see also [BackupWarnings].
 func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 	var applied []Migration
 	err := withDB(ctx, url, migrating(o.nextStep), func(db *sql.DB) (err error) {
+		if err := refuseOldDaemons(ctx, db); err != nil {
+			return err
+		}
 		if err := createSchema(ctx, db); err != nil {
 			return err
 		}
@@ -97,7 +101,7 @@ func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 		defer func() { err = errors.Join(err, keepBackupsWorking(context.WithoutCancel(ctx), db, roles)) }()
 		for _, s := range o.sets() {
 			results, err := s.run(ctx, db, s.up)
-			if _, newer := errors.AsType[*SchemaTooNewError](err); newer && s == schemaSet {
+			if _, newer := errors.AsType[*SchemaTooNewError](err); newer {
 				err = checkAt(ctx, url)
 			}
 			applied = append(applied, results...)
@@ -105,7 +109,7 @@ func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 				return err
 			}
 		}
-		return o.narrowReferenceIndex(ctx, db)
+		return nil
 	})
 	return applied, err
 }

@@ -562,7 +562,6 @@ CREATE TABLE seckill.stock_supply (
     CONSTRAINT stock_supply_state_check CHECK (state = ANY (ARRAY['PLANNED'::text, 'OUT'::text, 'DONE'::text, 'CANCELLED'::text]))
 );
 CREATE INDEX stock_supply_version ON seckill.stock_supply USING btree (activity_id, sku_id, activity_version);
-CREATE TRIGGER put_back_only_withheld BEFORE INSERT ON seckill.stock_supply FOR EACH ROW WHEN (new.kind = 'withheld'::text AND new.amount > 0) EXECUTE FUNCTION seckill.put_back_only_withheld();
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.stock_supply TO seckill_daemon;
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.stock_supply TO seckill_operator;
 
@@ -1532,41 +1531,6 @@ BEGIN
     IF wrong IS NOT NULL THEN
         RAISE EXCEPTION '%', wrong USING ERRCODE = 'invalid_column_definition';
     END IF;
-END $$;
-
--- Creates the triggers on the table and on those that inherit from it; those
--- of partitions come with their parent's. AFTER INSERT: a BEFORE trigger would
--- claim rows that an upsert or a later trigger then drops. The names sort
--- last, so that no other BEFORE trigger changes the row after ours.
--- In force since 00003_order_fence.sql.
-CREATE FUNCTION seckill.create_fence_triggers("table" regclass, reservation_column name, arguments text) RETURNS void
-LANGUAGE plpgsql VOLATILE SECURITY INVOKER SET search_path = seckill, pg_temp SET lock_timeout = 0 AS $$
-DECLARE
-    one record;
-BEGIN
-    -- Short: whoever wants to write orders queues behind us meanwhile.
-    PERFORM set_config('lock_timeout', '400ms', true);
-    FOR one IN
-        SELECT c.oid::regclass AS relation, c.relispartition
-        FROM relation_tree("table") AS t (oid) JOIN pg_class AS c ON c.oid = t.oid
-        ORDER BY c.oid <> "table", c.oid
-    LOOP
-        IF one.relation = "table" OR NOT one.relispartition THEN
-            EXECUTE format('DROP TRIGGER IF EXISTS zzz_seckill_order_insert ON %s', one.relation);
-            EXECUTE format('DROP TRIGGER IF EXISTS zzz_seckill_order_update ON %s', one.relation);
-            EXECUTE format('DROP TRIGGER IF EXISTS zzz_seckill_order_change ON %s', one.relation);
-            EXECUTE format('CREATE TRIGGER zzz_seckill_order_insert AFTER INSERT ON %s FOR EACH ROW EXECUTE FUNCTION seckill.order_fence(%s)',
-                           one.relation, arguments);
-            EXECUTE format('CREATE TRIGGER zzz_seckill_order_update AFTER UPDATE ON %1$s FOR EACH ROW '
-                           'WHEN (OLD.%2$I IS DISTINCT FROM NEW.%2$I) EXECUTE FUNCTION seckill.order_fence(%3$s)',
-                           one.relation, reservation_column, arguments);
-            EXECUTE format('CREATE TRIGGER zzz_seckill_order_change BEFORE UPDATE ON %1$s FOR EACH ROW '
-                           'WHEN (OLD.%2$I IS DISTINCT FROM NEW.%2$I) EXECUTE FUNCTION seckill.order_fence(%3$s)',
-                           one.relation, reservation_column, arguments);
-        END IF;
-        EXECUTE format('ALTER TABLE %s ENABLE ALWAYS TRIGGER zzz_seckill_order_insert, ENABLE ALWAYS TRIGGER zzz_seckill_order_update, '
-                       'ENABLE ALWAYS TRIGGER zzz_seckill_order_change', one.relation);
-    END LOOP;
 END $$;
 
 -- In force since 00020_install_fence.sql.
@@ -2773,20 +2737,6 @@ BEGIN
         RAISE EXCEPTION 'shop.stock has no row of version %', later;
     END IF;
     RETURN true;
-END $$;
-
--- Bookings hold the lock of their version, so the sum cannot change meanwhile.
--- In force since 00270_put_back_only_withheld.sql.
-CREATE FUNCTION seckill.put_back_only_withheld() RETURNS trigger
-LANGUAGE plpgsql SET search_path = seckill, pg_temp SET jit = off AS $$
-BEGIN
-    IF NEW.amount + (
-        SELECT coalesce(sum(s.amount), 0) FROM stock_supply AS s
-        WHERE (s.activity_id, s.sku_id, s.activity_version, s.kind) = (NEW.activity_id, NEW.sku_id, NEW.activity_version, 'withheld')
-    ) > 0 THEN
-        RAISE check_violation USING MESSAGE = 'more units would be put back than were withheld: upgrade this daemon';
-    END IF;
-    RETURN NEW;
 END $$;
 
 -- The newest versions of a SKU, for lookups. Gateways have no role of ours, so whoever may use the schema may call it.

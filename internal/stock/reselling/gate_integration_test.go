@@ -3,8 +3,6 @@
 package reselling_test
 
 import (
-	"os"
-	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
@@ -68,28 +66,15 @@ func (s *sale) correctAsRelease030(difference, withheld, offset int64, kind tran
 	return err
 }
 
-// beforeTheUpgrade runs something on the schema of release 0.3.0, as far as stock goes, and then migrates.
-func (s *sale) beforeTheUpgrade(run func()) {
-	s.t.Helper()
-	step, err := os.ReadFile("../../../migrations/sql/00270_put_back_only_withheld.sql")
-	s.must(err)
-	up, down, _ := strings.Cut(string(step), "-- +goose Down")
-	s.sql(down)
-	run()
-	s.sql(up)
-}
-
 func TestASaleGoesOnAfterTheUpgrade(t *testing.T) {
 	t.Run("withheld, followed and waiting", func(t *testing.T) {
 		s := newSelling(t, 10)
 		buyers := s.sell(4)
 		s.queue(s.scope, "eve", "joe")
-		s.beforeTheUpgrade(func() {
-			s.sql(`UPDATE shop.stock SET sold = 6`) // staff sell two
-			s.must(s.correctAsRelease030(2, 2, 0, transfer.Withheld, -2))
-			s.sql(`UPDATE shop.stock SET total = 6`)
-			s.must(s.correctAsRelease030(2, 2, 0, transfer.Followed, -4)) // two of them wait
-		})
+		s.sql(`UPDATE shop.stock SET sold = 6`) // staff sell two
+		s.must(s.correctAsRelease030(2, 2, 0, transfer.Withheld, -2))
+		s.sql(`UPDATE shop.stock SET total = 6`)
+		s.must(s.correctAsRelease030(2, 2, 0, transfer.Followed, -4)) // two of them wait
 		s.cancel(buyers[0])
 		s.want(s.twice(), "returned=1", 0)
 		s.release(s.keeper(), s.scope, "eve", "joe")
@@ -112,9 +97,8 @@ func TestASaleGoesOnAfterTheUpgrade(t *testing.T) {
 		s := newSelling(t, 5)
 		s.sql(`UPDATE shop.stock SET total = 1000`)
 		s.sell(2)
-		s.beforeTheUpgrade(func() { s.must(s.correctAsRelease030(0, 0, 0, transfer.Withheld, 3)) })
+		s.must(s.correctAsRelease030(0, 0, 0, transfer.Withheld, 3))
 		s.equal("available", s.available(), int64(6))
 		s.want(s.twice(), "", 3)
-		s.equal("an older daemon may do it again", s.correctAsRelease030(0, 0, 0, transfer.Withheld, 1) == nil, false)
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler"
 	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/pgsession"
 )
@@ -121,7 +122,8 @@ func AcquireLease(ctx context.Context, o LeaseOptions) (*Lease, error) {
 	}
 	config.ConnectTimeout = o.ConnectTimeout
 	config.DialFunc = withReadTimeout(config.DialFunc, o.replyTimeout())
-	config.RuntimeParams["application_name"] = "reconciler-lease " + o.Holder
+	// A migration reads the release from this name, to refuse while a daemon runs that is too old for it.
+	config.RuntimeParams["application_name"] = "reconciler-lease " + reconciler.Version() + " " + o.Holder
 	// The role's timeouts must not end a session that waits or is idle. A heartbeat need not survive a crash of the
 	// server, since its lock does not.
 	conn, err := pgsession.ConnectDedicated(ctx, config, pgsession.Settings{

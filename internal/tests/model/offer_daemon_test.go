@@ -8,7 +8,6 @@ import "slices"
 type offerDaemon struct {
 	*offerWorld
 	pause    func() // anything may happen meanwhile
-	older    bool   // it books as 0.3.0 does
 	approved bool   // an operator has approved what it would ask
 }
 
@@ -22,7 +21,6 @@ type reading struct {
 	withheld, followed     int // taken out, net
 	writtenOff             int // the part of the followed units that the daemon may put back
 	corrected, corrections int
-	olderWithheld          int
 	idle                   int // unsold in a closed bucket, or reserved for nobody
 	holding                int // kept by cancelled orders
 	short                  [2]bool
@@ -37,7 +35,7 @@ func (r reading) small() bool {
 // read begins again if the undecided reservations of a closed bucket change meanwhile.
 func (d offerDaemon) read() reading {
 	look := func() (closed bool, undecided []int) {
-		if d.secondClosed && !d.older && d.fault != closedBucketOffers {
+		if d.secondClosed && d.fault != closedBucketOffers {
 			return true, d.where(d.in(1), d.undecided)
 		}
 		return false, nil
@@ -52,10 +50,10 @@ func (d offerDaemon) read() reading {
 	}
 	r := reading{
 		total: d.total, sold: d.sold, active: len(d.where(d.active)), unknown: len(d.where(d.unknown)) > 0,
-		units: d.units(), withheld: -d.rows("withheld"), followed: -d.rows("followed"), corrected: d.corrected, corrections: d.corrections, olderWithheld: d.olderWithheld,
+		units: d.units(), withheld: -d.rows("withheld"), followed: -d.rows("followed"), corrected: d.corrected, corrections: d.corrections,
 	}
 	r.writtenOff = min(d.writtenOff, r.followed)
-	if d.older || d.fault == unknownIsCancelled {
+	if d.fault == unknownIsCancelled {
 		r.active, r.unknown = len(d.where(d.active, not(d.unknown))), false
 	}
 	for b := range d.redis {
@@ -133,9 +131,7 @@ func (d offerDaemon) decide(r reading) correction {
 // correct is one transaction. It is void if another has come since the reading.
 func (d offerDaemon) correct(r reading, b correction) (done bool) {
 	stale := r.corrections != d.corrections || r.units != d.units()
-	// The trigger is for older daemons: the rules in force must hold without it.
-	refused := d.older && d.migrated && b.withheld > 0 && d.rows("withheld")+b.withheld > 0
-	if stale && d.fault != noRevisionCheck || refused && d.fault != noTrigger {
+	if stale && d.fault != noRevisionCheck {
 		return false
 	}
 	for _, change := range []row{{kind: "withheld", units: b.withheld}, {kind: "followed", units: b.followed}} {
@@ -144,17 +140,14 @@ func (d offerDaemon) correct(r reading, b correction) (done bool) {
 		}
 	}
 	d.writtenOff = r.writtenOff - b.writtenOff
-	d.corrected, d.corrections, d.olderWithheld = b.difference, d.corrections+1, max(-d.rows("withheld"), 0)
+	d.corrected = b.difference
+	d.corrections++
 	return true
 }
 
 func (d offerDaemon) settle() {
 	r := d.read()
 	d.pause()
-	if d.older {
-		d.settleAsBefore(r)
-		return
-	}
 	b := d.decide(r)
 	if growth := b.difference - r.corrected; d.booksPart && growth > 0 && b.withheld < 0 {
 		recent := d.random.IntN(growth)
@@ -164,24 +157,6 @@ func (d offerDaemon) settle() {
 
 	if d.tasks = b.tasks; b.withheld != 0 || b.followed != 0 || b.difference != r.corrected {
 		d.correct(r, b)
-	}
-}
-
-// settleAsBefore is the stock correction of 0.3.0, which has its own idea of what is withheld.
-func (d offerDaemon) settleAsBefore(r reading) {
-	b, due := correction{difference: r.difference()}, max(r.difference(), 0)
-	switch gap := r.free() - (r.units - r.active - r.idle); {
-	case !d.returns, !r.small(), b.difference == r.corrected && r.olderWithheld <= due:
-		return
-	case due > r.olderWithheld:
-		b.withheld = -min(due-r.olderWithheld, max(-gap, 0))
-	case b.difference == r.corrected:
-		b.withheld = min(r.olderWithheld-due, max(min(r.total-r.units-due, gap), 0))
-	default:
-		due = r.olderWithheld
-	}
-	if d.correct(r, b) {
-		d.olderWithheld = due
 	}
 }
 
@@ -195,14 +170,14 @@ func (d offerDaemon) putBack() {
 	due := d.where(d.cancelled, func(x int) bool { return seen[x].written > 0 })
 	d.pause()
 	r := d.read()
-	if !d.returns || d.older && r.difference() != r.corrected || !d.older && !d.decide(r).mayReturn {
+	if !d.returns || !d.decide(r).mayReturn {
 		return
 	}
-	if !d.older && !d.writeOff(r, len(due)) {
+	if !d.writeOff(r, len(due)) {
 		return
 	}
 	for _, x := range due {
-		if b := d.purchases[x].bucket; d.older || !r.short[b] {
+		if b := d.purchases[x].bucket; !r.short[b] {
 			d.handOver(b, func() bool { return d.redis[b].records[x] == seen[x] }, func() { d.drop(x) })
 		}
 	}

@@ -25,18 +25,17 @@ const (
 func TestWhatRedisOffers(t *testing.T) {
 	t.Parallel()
 	shops := map[string]offerShop{
-		"healthy":               {events: healthy + "payLate close unmap remap", neverLowered: true, noTask: true},
-		"evicting":              {events: healthy + "evict evict", neverLowered: true, noTask: true},
-		"a job of its own":      {events: healthy + "giveBack", neverLowered: true, neverShort: true},
-		"gentle":                {events: gentle, neverFollowed: true, neverShort: true},
-		"late":                  {events: "buy buy consume consume confirm confirm refund refund refund restock restock", neverFollowed: true, neverShort: true},
-		"moving shortage":       {events: gentle + "refund refund", booksPart: true, neverFollowed: true, neverShort: true},
-		"regular orders":        {events: rough + "staff staff", booksPart: true},
-		"write-offs":            {events: healthy + "break break", neverShort: true, noTask: true},
-		"rough":                 {events: rough},
-		"failover":              {events: rough + "rollBack evict", mayExceedGrant: true},
-		"beside a daemon 0.3.0": {events: gentle, olderDaemon: true, neverShort: true},
-		"upgrade from 0.3.0":    {events: rough, upgrade: true, mayExceedGrant: true},
+		"healthy":            {events: healthy + "payLate close unmap remap", neverLowered: true, noTask: true},
+		"evicting":           {events: healthy + "evict evict", neverLowered: true, noTask: true},
+		"a job of its own":   {events: healthy + "giveBack", neverLowered: true, neverShort: true},
+		"gentle":             {events: gentle, neverFollowed: true, neverShort: true},
+		"late":               {events: "buy buy consume consume confirm confirm refund refund refund restock restock", neverFollowed: true, neverShort: true},
+		"moving shortage":    {events: gentle + "refund refund", booksPart: true, neverFollowed: true, neverShort: true},
+		"regular orders":     {events: rough + "staff staff", booksPart: true},
+		"write-offs":         {events: healthy + "break break", neverShort: true, noTask: true},
+		"rough":              {events: rough},
+		"failover":           {events: rough + "rollBack evict", mayExceedGrant: true},
+		"upgrade from 0.3.0": {events: rough, tooManyPutBack: true, mayExceedGrant: true},
 	}
 	histories := map[bool]int{false: 150, true: 4000}[*large]
 	run := func(name string, shop offerShop, fault offerFault, histories int, breaks string) {
@@ -62,7 +61,6 @@ func TestWhatRedisOffers(t *testing.T) {
 		unknownIsCancelled:    {"healthy", "lowered"},
 		restoreAlwaysTakes:    {"evicting", "tasks"},
 		returnsWhenShort:      {"a job of its own", "does not have back"},
-		noTrigger:             {"beside a daemon 0.3.0", "granted"},
 		noWriteOff:            {"write-offs", "does not have back"},
 		noTaskForTooFew:       {"rough", "no task is open"},
 	} {
@@ -71,10 +69,9 @@ func TestWhatRedisOffers(t *testing.T) {
 }
 
 type offerShop struct {
-	events      string
-	olderDaemon bool // one of the two daemons books as 0.3.0 does
-	upgrade     bool // both do in the first half, before the migration
-	booksPart   bool // a daemon may book any part of a difference's growth
+	events         string
+	tooManyPutBack bool // the journal has put back more than it has withheld, as 0.3.0 could leave it
+	booksPart      bool // a daemon may book any part of a difference's growth
 
 	// What must hold in this shop, beside what holds in all.
 	neverLowered, neverFollowed, noTask bool
@@ -94,7 +91,6 @@ const (
 	unknownIsCancelled    offerFault = "an unknown status counts as cancelled"
 	restoreAlwaysTakes    offerFault = "a restore always takes a unit"
 	returnsWhenShort      offerFault = "returns go on in a short bucket"
-	noTrigger             offerFault = "nothing stops an older daemon"
 	noTaskForTooFew       offerFault = "no task offers followed units again"
 )
 
@@ -136,33 +132,35 @@ type offerWorld struct {
 	fault  offerFault
 	random *rand.Rand
 
-	returns, follow, migrated bool
-	allocated                 [2]int
-	granted                   int // by operators; for the checks only
-	total, sold, unrestocked  int // the shop's stock
-	purchases                 []offerPurchase
-	redis                     [2]offerBucket
-	past                      [2][]offerBucket
-	secondClosed              bool
-	journal                   []row
-	corrected, corrections    int
-	olderWithheld             int // the column that 0.3.0 reads
-	writtenOff                int
-	tasks                     []string
-	clock                     int
+	returns, follow          bool
+	allocated                [2]int
+	granted                  int // by operators; for the checks only
+	total, sold, unrestocked int // the shop's stock
+	purchases                []offerPurchase
+	redis                    [2]offerBucket
+	past                     [2][]offerBucket
+	secondClosed             bool
+	journal                  []row
+	corrected, corrections   int
+	writtenOff               int
+	tasks                    []string
+	clock                    int
 
 	told      []string
 	violation string
 }
 
 func newOfferWorld(shop offerShop, fault offerFault, seed uint64) *offerWorld {
-	w := &offerWorld{offerShop: shop, fault: fault, random: rand.New(rand.NewPCG(seed, 0)), migrated: !shop.upgrade}
+	w := &offerWorld{offerShop: shop, fault: fault, random: rand.New(rand.NewPCG(seed, 0))}
 	for b := range w.redis {
 		w.allocated[b] = w.pick(1, 2, 3)
 		w.granted += w.allocated[b]
 		w.redis[b] = offerBucket{available: w.allocated[b], records: map[int]offerRecord{}, putBack: map[int]bool{}, receipts: map[int]bool{}}
 	}
 	w.total, w.returns, w.follow = w.granted+w.pick(0, 0, 0, 1, 50), w.chance(.75), w.chance(.5)
+	if shop.tooManyPutBack {
+		w.journal = slices.Repeat([]row{{"withheld", w.pick(0, 1), 1}}, w.pick(1, 2, 3))
+	}
 	return w
 }
 
@@ -329,7 +327,6 @@ func (w *offerWorld) play() {
 	var running [2 * len(offerJobs)]*run
 	var asleepUntil [len(running)]int
 	for step := range steps {
-		w.migrated = w.migrated || step >= steps/2
 		w.checked(func() {
 			if w.chance(pace) {
 				w.told = append(w.told, events[w.random.IntN(len(events))])
@@ -342,7 +339,7 @@ func (w *offerWorld) play() {
 				running[slot] = nil
 			}
 			if running[slot] == nil {
-				daemon := offerDaemon{offerWorld: w, older: !w.migrated || w.olderDaemon && slot >= len(offerJobs)}
+				daemon := offerDaemon{offerWorld: w}
 				running[slot] = new(begin(daemon, offerJobs[slot%len(offerJobs)]))
 			}
 			for range w.pick(1, 2, 2, 9, 30) {
@@ -378,7 +375,7 @@ func (w *offerWorld) play() {
 func (w *offerWorld) checked(do func()) {
 	beyondGrant := w.units() - w.granted
 	do()
-	w.breaks(w.migrated && w.units()-w.granted > max(beyondGrant, 0), "the journal gives Redis more than people granted")
+	w.breaks(w.units()-w.granted > max(beyondGrant, 0), "the journal gives Redis more than people granted")
 	w.breaks(!w.mayExceedGrant && w.onSale()+w.redis[0].reserved+w.redis[1].reserved > w.granted, "more is reserved or on sale than people granted")
 	w.breaks(w.neverLowered && slices.ContainsFunc(w.journal, func(r row) bool { return r.kind == "withheld" || r.kind == "followed" }), "a healthy shop was lowered")
 	w.breaks(w.neverFollowed && w.rows("followed") != 0, "units were followed, although the total never fell")
@@ -418,9 +415,6 @@ func (w *offerWorld) rest() (asks, onTarget bool) {
 		before = state()
 		for _, job := range offerJobs {
 			w.checked(func() { job(offerDaemon{offerWorld: w, pause: func() {}}) })
-		}
-		if w.olderDaemon {
-			w.checked(offerDaemon{offerWorld: w, pause: func() {}, older: true}.settle)
 		}
 	}
 	asks = len(w.tasks) > 0

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -28,21 +27,11 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The released daemon keeps running through the migration, and keeps the lease. It must not undo the new
-// release's returns or stock adjustments, although the first release knows neither.
+// The released daemon keeps running through the migration, restarts on the new schema, and keeps the lease. It must not undo
+// the new release's returns or stock adjustments.
 func TestMatrixReleasedDaemonBesideTheNewOne(t *testing.T) {
 	t.Parallel()
-	for _, from := range oldestAndNewest {
-		t.Run(from.version, func(t *testing.T) {
-			t.Parallel()
-			runBesideTheNewDaemon(t, from)
-		})
-	}
-}
-
-func runBesideTheNewDaemon(t *testing.T, from release) {
-	t.Helper()
-	_, old := stacktest.CheckOut(t, from.commit)
+	_, old := stacktest.CheckOut(t, newestRelease.commit)
 	s := newMixedShop(t)
 	current := stacktest.Program(t)
 	version := fmt.Sprintf(" --activity %s --sku %s --version 1", s.activity.ActivityID, s.activity.SKUID)
@@ -50,7 +39,12 @@ func runBesideTheNewDaemon(t *testing.T, from release) {
 	s.run(old, "scope create --total 20 --starts now --ends +1h"+version)
 	oldAPI, stopOld := s.start(old)
 	s.await("the old daemon works", func() bool { return s.get(oldAPI+"/readyz", nil) })
+	s.run(old, "job run --wait 5m first-look") // whose stored readings tell a migration the release
 	s.run(current, "migrate up --with-reference")
+	s.run(current, "job run --wait 5m scanner")
+	stopOld()
+	oldAPI, stopOld = s.start(old)
+	s.await("the old daemon works again", func() bool { return s.get(oldAPI+"/readyz", nil) })
 	s.env = append(s.env, "RECONCILER_RETURNS_ENABLED=true", "RECONCILER_RETURNS_GRACE=500ms")
 	s.start(current)
 	oldLeaves := func(want stock) {
@@ -75,23 +69,17 @@ func runBesideTheNewDaemon(t *testing.T, from release) {
 	s.run(current, "scope supply --withdraw 4 --reason damage"+version)
 	s.run(current, "scope pause --reason recount"+version)
 	oldLeaves(stock{Initial: 25, Available: 17, Reserved: 8})
-	if from == firstRelease {
-		s.expectNoRecount(oldAPI)
-	} else {
-		s.expectNoTasks()
-	}
+	s.expectNoTasks()
 	s.run(current, "scope resume --reason done"+version)
 
 	stopOld()
 	s.sql(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE user_id = 'u3'`)
 	s.await("the new daemon returns a unit", func() bool { return s.stock() == stock{Initial: 25, Available: 18, Reserved: 7} })
 	s.run(current, "reconcile --deep --wait 5m")
-	if from != firstRelease { // which refuses to start on a newer schema
-		s.run(old, "migrate up --with-reference")
-		s.run(old, "reconcile --deep --wait 5m")
-		s.run(old, "report sale --activity "+s.activity.ActivityID)
-		s.expectNoTasks()
-	}
+	s.run(old, "migrate up")
+	s.run(old, "reconcile --deep --wait 5m")
+	s.run(old, "report sale --activity "+s.activity.ActivityID)
+	s.expectNoTasks()
 }
 
 func (s *mixedShop) expectNoTasks() {
@@ -100,17 +88,6 @@ func (s *mixedShop) expectNoTasks() {
 	s.must(s.db.QueryRow(s.t.Context(), `SELECT array_agg(kind) FROM seckill.manual_task WHERE state = 'open'`).Scan(&kinds))
 	if len(kinds) > 0 {
 		s.t.Errorf("a healthy sale has tasks: %v", kinds)
-	}
-}
-
-// expectNoRecount checks that the old daemon, which takes a stock adjustment for damage, offers nothing to approve.
-func (s *mixedShop) expectNoRecount(api string) {
-	s.t.Helper()
-	var id int64
-	s.must(s.db.QueryRow(s.t.Context(), `SELECT min(id) FROM seckill.manual_task WHERE state = 'open' AND kind = 'allocation_mismatch'`).Scan(&id))
-	var task json.RawMessage
-	if !s.get(fmt.Sprint(api, "/api/v1/tasks/", id), &task) || regexp.MustCompile(`"action":\s*"recount"`).Match(task) {
-		s.t.Errorf("the old daemon would recount: %s", task)
 	}
 }
 

@@ -58,7 +58,7 @@ var (
 	metricRow      = regexp.MustCompile("(?m)^\\| `(seckill_\\w+)")
 	alertRule      = regexp.MustCompile(`(?m)^\s*- alert: (\w+)`)
 	route          = regexp.MustCompile(`^(GET|POST) /(api/v1/.+|healthz|readyz|servingz|metrics)$`) // the console's pages are for people
-	sqlName        = regexp.MustCompile(`\b(seckill|shop)\.\w+`)
+	sqlName        = regexp.MustCompile("(?:seckill\\.|shop\\.|`)(\\w+)")
 )
 
 // commands walks the help from the given command downwards.
@@ -171,11 +171,14 @@ func (s surface) documented(t *testing.T, functions []string) []string {
 
 	var shown []string
 	for _, page := range pages {
-		shown = append(shown, sqlName.FindAllString(read(t, page), -1)...)
+		for _, match := range sqlName.FindAllStringSubmatch(read(t, page), -1) {
+			shown = append(shown, match[1])
+		}
 	}
 
 	return slices.DeleteFunc(functions, func(function string) bool {
-		name, _, _ := strings.Cut(function, "(")
+		qualified, _, _ := strings.Cut(function, "(")
+		_, name, _ := strings.Cut(qualified, ".")
 		return !slices.Contains(shown, name)
 	})
 }

@@ -4,26 +4,18 @@ package released
 
 import (
 	"flag"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-var (
-	upgradeTo = flag.String("upgrade-to", "", "upgrade to this `commit` in place of the working tree")
-	sampled   = flag.Bool("oldest-and-newest", false, "upgrade only from the oldest and the newest release")
-)
+var upgradeTo = flag.String("upgrade-to", "", "upgrade to this `commit` in place of the working tree")
 
 // What worked with a release must work after an upgrade, with the settings, Redis users and database logins of that time.
 func TestMatrixUpgrade(t *testing.T) {
 	t.Parallel()
-	tested := releases
-	if *sampled {
-		tested = oldestAndNewest
-	}
-	for _, from := range tested {
+	for _, from := range testedReleases() {
 		t.Run(from.version, func(t *testing.T) {
 			t.Parallel()
 			dir, released := stacktest.CheckOut(t, from.commit)
@@ -46,15 +38,14 @@ func TestMatrixUpgrade(t *testing.T) {
 			after.newPromises()
 			out, status := before.execute("scope list")
 			refuses := status == 1 && strings.Contains(out.stderr, "use the newer binary")
-			tooOld := slices.Contains([]string{"0.1.0", "0.2.0", "0.3.0"}, from.version) // see migrations/README.md
-			if tooOld && !refuses || !tooOld && status != 0 {
-				t.Errorf("the upgrade steps say that only releases before 0.4.0 refuse the new schema, but %s exits with %d: %s", from.version, status, out.stderr)
+			if (from == newestRelease && status != 0) || (from != newestRelease && !refuses) {
+				t.Errorf("the upgrade steps say that only the newest release runs on the new schema, but %s exits with %d: %s", from.version, status, out.stderr)
 			}
 		})
 	}
 }
 
-// compare holds both runs to the statuses that the script expects, and the second one to the shapes of the first.
+// compare holds both runs to the statuses that the script expects. After the newest release, results also keep their shapes.
 func compare(t *testing.T, from release, before, after []*outcome) {
 	t.Helper()
 	for i, old := range before {
@@ -66,7 +57,7 @@ func compare(t *testing.T, from release, before, after []*outcome) {
 			t.Errorf("after the upgrade, `%s` ends with %d, not %d\n%s", now.step, now.status, now.want, now.output)
 			continue
 		}
-		if lost := old.shape.lostIn(now.shape); len(lost) > 0 && old.status == now.status {
+		if lost := old.shape.lostIn(now.shape); from == newestRelease && len(lost) > 0 && old.status == now.status {
 			t.Errorf("after the upgrade, the result of `%s` lacks %q\n%s", now.step, lost, now.output)
 		}
 	}

@@ -32,7 +32,7 @@ var (
 	definition = regexp.MustCompile(`(?m)((?:^-- [^+].*\n|^--\n)*)(?:^-- \+goose StatementBegin\n)?` +
 		`^(CREATE (?:OR REPLACE )?(?:FUNCTION|PROCEDURE) seckill\.(\w+)\(([^)]*)(?s:.*?)(?:\$\w*\$;|^LANGUAGE .* RETURN\s[^;]*;)\n)`)
 	drop = regexp.MustCompile(`(?m)^DROP (?:FUNCTION|PROCEDURE) [^;]*`)
-	name = regexp.MustCompile(`seckill\.(\w+)`)
+	name = regexp.MustCompile(`seckill\.(\w+)(\([^)]*)?`) // with its parameters, if it has them
 )
 
 type function struct {
@@ -73,7 +73,9 @@ func inForce(dir fs.FS) (functions []function, _ error) {
 		}
 		up, _, _ := strings.Cut(string(text), "-- +goose Down")
 		for _, dropped := range name.FindAllStringSubmatch(strings.Join(drop.FindAllString(up, -1), " "), -1) {
-			functions = slices.DeleteFunc(functions, func(f function) bool { return f.name == dropped[1] })
+			functions = slices.DeleteFunc(functions, func(f function) bool {
+				return f.name == dropped[1] && (dropped[2] == "" || f.commas == strings.Count(dropped[2], ","))
+			})
 		}
 		for _, match := range definition.FindAllStringSubmatch(up, -1) {
 			functions = define(functions, function{name: match[3], step: path.Base(step), comment: match[1], text: match[2], commas: strings.Count(match[4], ",")})

@@ -1,0 +1,124 @@
+//go:build integration
+
+package migrations_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/migrations"
+)
+
+const (
+	lastStepOfRelease010 = 681
+	lastStepOfRelease011 = 720
+
+	takeLease = `SELECT pg_advisory_lock(99402001, 953308085)`
+)
+
+// leaseSession connects as a daemon's lease does.
+func leaseSession(t *testing.T, url, name string) *pgx.Conn {
+	t.Helper()
+
+	conn := connect(t, url)
+	exec(t, conn, `SELECT set_config('application_name', $1, false)`, "reconciler-lease "+name)
+
+	return conn
+}
+
+func lead(t *testing.T, conn *pgx.Conn) {
+	t.Helper()
+
+	exec(t, conn, takeLease)
+	exec(t, conn, `INSERT INTO seckill.lease VALUES ('daemon', 'a', pg_backend_pid(), now(), now(), '1 hour')`)
+}
+
+// standBy leaves a session waiting for the lease, until the test ends.
+func standBy(t *testing.T, s shop, name string) {
+	t.Helper()
+
+	conn := leaseSession(t, s.url, name)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		conn.Exec(t.Context(), takeLease)
+	}()
+	t.Cleanup(func() { <-ended })
+
+	for !get[bool](t, s.super, `SELECT EXISTS (SELECT FROM pg_locks WHERE pid = $1 AND NOT granted)`, conn.PgConn().PID()) {
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
+func TestUpRefusesWhileALockedOutDaemonRuns(t *testing.T) {
+	t.Parallel()
+
+	const (
+		silent        = `UPDATE seckill.lease SET heartbeat_at = now() - ttl`
+		migratedLater = `UPDATE seckill.schema_version SET tstamp = now() WHERE version_id = 720`
+		reads         = `INSERT INTO seckill.observation VALUES ('waits', now(), '{"groups": [%s]}');`
+		handedOver    = `UPDATE seckill.lease SET acquired_at = clock_timestamp()`
+	)
+	untimed := fmt.Sprintf(reads, `{"unread": ""}`)
+
+	for name, c := range map[string]struct {
+		step            int64
+		leader, standby string
+		then            string
+		want            string // the daemons that are named
+	}{
+		"an old leader":                {lastStepOfRelease010, "a/1", "", "", "a/1 (leader)"},
+		"the first release's":          {15, "a/1", "b/2", "", "a/1 (leader), b/2 (standby)"},
+		"a dead leader":                {lastStepOfRelease010, "a/1", "", silent, ""},
+		"a dead leader's standby":      {lastStepOfRelease010, "a/1", "b/2", silent, "b/2 (standby)"},
+		"0.11.0":                       {lastStepOfRelease011, "a/1", "b/2", fmt.Sprintf(reads, `{"unread": "", "read_at": "x"}, {"unread": "down"}`), ""},
+		"0.11.0 after an old leader":   {lastStepOfRelease011, "a/1", "", untimed + handedOver, ""},
+		"not restarted since step 720": {lastStepOfRelease011, "a/1", "", migratedLater, "a/1 (leader)"},
+		"rolled back to 0.10.0":        {lastStepOfRelease011, "a/1", "", untimed, "a/1 (leader)"},
+		"named releases":               {lastStepOfRelease011, "0.12.0-dev a/1", "0.9.0 b/2", migratedLater, "b/2 (standby)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := shopAt(t, c.step)
+			lead(t, leaseSession(t, s.url, c.leader))
+			leaseSession(t, s.url, "dead-standby/3")
+			if c.standby != "" {
+				standBy(t, s, c.standby)
+			}
+			if c.then != "" {
+				exec(t, s.super, c.then)
+			}
+
+			done, err := migrations.Up(t.Context(), s.migrateURL, migrations.Options{})
+			if c.want == "" && err != nil {
+				t.Fatal(err)
+			}
+			if c.want != "" && (len(done) > 0 || !strings.Contains(fmt.Sprint(err), ": "+c.want+". Stop")) {
+				t.Errorf("want a refusal because of %s, but %d steps were applied: %v", c.want, len(done), err)
+			}
+		})
+	}
+}
+
+// On this schema, a daemon that did not name its release would be taken for an old one.
+func TestUpReadsThisReleaseFromTheLease(t *testing.T) {
+	t.Parallel()
+
+	s := shopAt(t, lastStepOfRelease010)
+	lease, err := pgstore.AcquireLease(t.Context(), pgstore.LeaseOptions{URL: s.url, Holder: "a/1", TTL: time.Hour, ConnectTimeout: stacktest.Patience})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lease.Release(t.Context())
+
+	if _, err := migrations.Up(t.Context(), s.migrateURL, migrations.Options{}); err != nil {
+		t.Error(err)
+	}
+}
