@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"net/http"
 	"path"
 	"slices"
@@ -198,44 +197,39 @@ func (c *Console) registerAPI(read, change func(string, handler)) {
 	})
 }
 
-// checked makes sure that a request for a preview never becomes a change. A route with a preview refuses all unknown
-// fields, since one may be a mistyped dry_run. The others have always ignored them, and refuse only a wish for a preview.
+// checked refuses unknown fields, since one may be a mistyped dry_run or bucket, without which the request changes more.
 func (rt route) checked(w http.ResponseWriter, r *http.Request) error {
-	check := refusePreview
-	if rt.takes(dryRunField.name) {
-		check = rt.refuseUnknown
+	for name, values := range r.URL.Query() {
+		if !hasField(rt.query, name) && !rt.declinesPreview(name, values) {
+			return failedWith(http.StatusBadRequest, "%q is in the address: fields belong in the body; nothing was changed", name)
+		}
 	}
-	if err := check(r); err != nil {
-		return err
-	}
-	return rt.serve(w, r)
-}
 
-func (rt route) takes(name string) bool {
-	return slices.ContainsFunc(rt.body, func(f field) bool { return f.name == name })
-}
-
-func (rt route) refuseUnknown(r *http.Request) error {
-	for name := range r.URL.Query() {
-		return failedWith(http.StatusBadRequest, "%q is in the address: fields belong in the body; nothing was changed", name)
-	}
 	for name, values := range r.PostForm {
 		switch {
-		case !rt.takes(name):
+		case rt.declinesPreview(name, values):
+		case name == dryRunField.name && !hasField(rt.body, name):
+			return failedWith(http.StatusBadRequest, "this route has no preview: leave out dry_run to make the change; nothing was changed")
+		case !hasField(rt.body, name):
 			return failedWith(http.StatusBadRequest, "this route has no field %q: see docs/openapi.json; nothing was changed", name)
 		case name == dryRunField.name && values[0] == "":
 			return failedWith(http.StatusBadRequest, "dry_run is empty: want true or false; nothing was changed")
 		}
 	}
-	return nil
+
+	return rt.serve(w, r)
 }
 
-// refusePreview lets a dry_run pass that is false or, in the body, empty: some clients send every field to every route.
-func refusePreview(r *http.Request) error {
-	for _, value := range append(r.URL.Query()[dryRunField.name], cmp.Or(r.PostForm.Get(dryRunField.name), "false")) {
-		if wanted, err := config.Bool(value); wanted || err != nil {
-			return failedWith(http.StatusBadRequest, "this route has no preview: leave out dry_run to make the change; nothing was changed")
-		}
+func hasField(fields []field, name string) bool {
+	return slices.ContainsFunc(fields, func(f field) bool { return f.name == name })
+}
+
+// declinesPreview reports a dry_run that is false, on a route without a preview. Some clients send it to every route.
+func (rt route) declinesPreview(name string, values []string) bool {
+	mayWish := func(value string) bool {
+		wanted, err := config.Bool(value)
+		return wanted || err != nil
 	}
-	return nil
+
+	return name == dryRunField.name && !hasField(rt.body, name) && !slices.ContainsFunc(values, mayWish)
 }

@@ -124,13 +124,13 @@ func TestASaleFromBeginningToEndByTheAPI(t *testing.T) {
 	}
 
 	// A route without a preview refuses only the wish for one.
-	for _, wish := range []string{"true", "1", "maybe"} {
+	for _, wish := range []string{"true", "1", "maybe", ""} {
 		api.answers(sale, fields{"action": "close", "reason": "x", "dry_run": wish}, 400, "nothing was changed")
 	}
 	api.answers(sale+"?dry_run", fields{"action": "close", "reason": "x"}, 400, "nothing was changed")
 	api.answers(sale, fields{"action": "pause", "reason": "x", "dry_run": "false"}, 200)
 	s.wantScope("bread", 7, lua.StatePaused)
-	api.answers(sale, fields{"action": "resume", "reason": "x", "dry_run": ""}, 200)
+	api.answers(sale, fields{"action": "resume", "reason": "x"}, 200)
 
 	api.answers(sale+"/close", fields{"dry_run": "true"}, 200, "available:345")
 	api.answers(sale+"/close", fields{}, 400, "say why")
