@@ -44,8 +44,9 @@ func TestCodeCitesPagesThatExist(t *testing.T) {
 	t.Parallel()
 	for name, text := range filesEndingIn(t, repository, ".go", ".lua", ".sql", ".java", ".py", ".yaml", ".yml", ".json", ".html", ".sh", "Makefile") {
 		for _, target := range citation.FindAllString(text, -1) {
-			// A released step is never edited, and a comment in this one has the path of its own release.
-			if !exists(repository, target) && name != "migrations/sql/00055_supplies.sql" {
+			// A released step is never edited, and comments in these have the paths of their own releases.
+			released := name == "migrations/sql/00055_supplies.sql" || name == "migrations/sql/00120_offers.sql"
+			if !exists(repository, target) && !released {
 				t.Errorf("%s cites %s, which does not exist", name, target)
 			}
 		}
@@ -57,7 +58,7 @@ func TestTheIndexLeadsToEveryPage(t *testing.T) {
 	pages := filesEndingIn(t, repository, ".md")
 	for name := range pages {
 		page, inManual := strings.CutPrefix(name, "docs/")
-		unlisted := page == "README.md" || strings.HasPrefix(page, "runbooks/") || isPointer(pages[name])
+		unlisted := page == "README.md" || strings.HasPrefix(page, "runbooks/")
 		if inManual && !unlisted && !strings.Contains(pages["docs/README.md"], "]("+page+")") {
 			t.Errorf("docs/README.md has no link to %s", page)
 		}
