@@ -90,17 +90,6 @@ func (p Policy) kinds() []Amount {
 	return all
 }
 
-// excuse turns a missing right on the stock adjustments into a warning. A login that was given single permissions for release 0.1.0
-// has none there, and its purge must go on working.
-func excuse(a Amount, err error) (Amount, error) {
-	if a.Kind != pgstore.PurgeAdjustments || !pgstore.LacksRight(err) {
-		return a, err
-	}
-	a.Skipped = "the login lacks the right"
-	a.Warning = "this login may not purge stock adjustments, so they accumulate: as the owner of schema seckill, run GRANT SELECT, DELETE ON seckill.stock_supply TO the login"
-	return a, nil
-}
-
 // Plan counts what may be deleted. If one kind cannot be counted, the others still are.
 func Plan(ctx context.Context, store *pgstore.Store, brokers Brokers, p Policy) ([]Amount, error) {
 	var plan []Amount
@@ -108,7 +97,7 @@ func Plan(ctx context.Context, store *pgstore.Store, brokers Brokers, p Policy) 
 	for _, a := range p.kinds() {
 		if a.Keep > 0 {
 			var err error
-			if a, err = excuse(count(ctx, store, brokers, p, a)); err != nil {
+			if a, err = count(ctx, store, brokers, p, a); err != nil {
 				failures = append(failures, err)
 				a.Skipped = cmp.Or(a.Skipped, "could not be counted")
 			}
@@ -161,7 +150,7 @@ func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, brokers Brok
 	for _, a := range p.kinds() {
 		if a.Skipped == "" {
 			var err error
-			if a, err = excuse(purge(ctx, store, brokers, p, a)); err != nil {
+			if a, err = purge(ctx, store, brokers, p, a); err != nil {
 				failures = append(failures, err)
 			}
 			deleted[string(a.Kind)] = a.Count

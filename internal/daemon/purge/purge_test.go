@@ -212,33 +212,3 @@ func TestOneKindFails(t *testing.T) {
 		t.Errorf("complete %s, %v", complete, err)
 	}
 }
-
-// A login that was given single permissions for release 0.1.0 has none on later tables.
-func TestALoginOfAnEarlierReleaseStillPurges(t *testing.T) {
-	t.Parallel()
-	store, super, policy := filled(t)
-	ctx := t.Context()
-	if _, err := super.Exec(ctx, `REVOKE ALL ON seckill.stock_supply FROM seckill_daemon`); err != nil {
-		t.Fatal(err)
-	}
-	const lacks = "=0: the login lacks the right"
-	want := []string{"claims=1", "transfers=1", "supplies" + lacks, "tasks=1", "reports=1", "jobs=1", "samples=1", "report_files=1"}
-	plan, errPlan := purge.Plan(ctx, store, threeDays, policy)
-	done, err := purge.Apply(ctx, store, inStep, threeDays, policy, purge.By{Actor: "ann"})
-	if diff := cmp.Diff([][]string{want, want}, [][]string{counts(plan), counts(done)}); errPlan != nil || err != nil || diff != "" {
-		t.Fatalf("plan and purge (-want +got): %v, %v\n%s", errPlan, err, diff)
-	}
-
-	for _, a := range done { // following the warnings ends them
-		if _, grant, warns := strings.Cut(a.Warning, "run "); warns {
-			if _, err := super.Exec(ctx, strings.Replace(grant, "the login", "seckill_daemon", 1)); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	done, err = purge.Apply(ctx, store, inStep, threeDays, policy, purge.By{Actor: "ann"})
-	want = []string{"claims=0", "transfers=0", "supplies=1", "tasks=0", "reports=0", "jobs=0", "samples=0", "report_files=0"}
-	if diff := cmp.Diff(want, counts(done)); err != nil || diff != "" {
-		t.Errorf("with the rights (-want +got): %v\n%s", err, diff)
-	}
-}

@@ -8,8 +8,6 @@ import (
 	"github.com/seckill/reconciler/internal/texts"
 )
 
-const incidentsDenied = "this login may not read the incidents: grant it SELECT on seckill.incident"
-
 // incidentEvents tells the start of each incident, and the end of those that do not continue.
 func incidentEvents(incidents []pgstore.Incident, lost losses, now time.Time) (events []Event) {
 	for _, i := range incidents {

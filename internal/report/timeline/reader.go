@@ -49,8 +49,6 @@ func read(ctx context.Context, store *pgstore.Store, scopes []pgstore.Registered
 	a := Of(Facts{records, scopes, orders})
 	if err != nil {
 		a.Unread = err.Error()
-	} else if records.IncidentsDenied {
-		a.Unread = incidentsDenied
 	}
 	return a
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -154,12 +155,17 @@ func TestAWriteOffInASecondRoundShowsOnlyRealNumbers(t *testing.T) {
 	s.wantTasks()
 }
 
-func TestResellingNeedsNoPrivilegeOnTheTallies(t *testing.T) {
+func TestALoginThatMayNotReadTheTalliesResellsNothingBeyondTheLimit(t *testing.T) {
 	s := newWarehouse(t, 24, 400, counterColumns)
-	s.sql(`REVOKE ALL ON seckill.stock_tally FROM seckill_daemon`)
 	s.startNextRound(7, 24)
 	s.want(s.sweep(), "", 24)
-
 	s.cancel(s.sell(24)...)
+
+	s.sql(`REVOKE ALL ON seckill.stock_tally FROM seckill_daemon`)
+	if out := s.twice(); !pgstore.LacksRight(out.Err) || len(out.Returned) > 0 {
+		t.Fatalf("without the privilege, %d units are resold: %v", len(out.Returned), out.Err)
+	}
+
+	s.sql(`GRANT SELECT, INSERT, UPDATE ON seckill.stock_tally TO seckill_daemon`)
 	s.want(s.twice(), "returned=24", 24)
 }

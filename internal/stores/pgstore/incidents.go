@@ -75,13 +75,7 @@ func (s *Store) RecordIncident(ctx context.Context, i Incident) error {
 	})
 }
 
-// readIncidents does not fail for a login that was granted single tables before this one existed.
-func (r *ActivityRecords) readIncidents(ctx context.Context, tx pgx.Tx, span activitySpan) error {
-	err := tx.QueryRow(ctx, `SELECT NOT has_table_privilege('seckill.incident', 'SELECT')`).Scan(&r.IncidentsDenied)
-	if err != nil || r.IncidentsDenied {
-		return err
-	}
-
+func (r *ActivityRecords) readIncidents(ctx context.Context, tx pgx.Tx, span activitySpan) (err error) {
 	r.Incidents, err = query(ctx, tx, scanIncident, `SELECT `+incidentColumns+` FROM seckill.incident
 		WHERE activity_id IN ('', $1) AND seen_at >= $2 AND started_at < $3 ORDER BY problem, activity_id, started_at`,
 		span.activityID, span.since, span.until)

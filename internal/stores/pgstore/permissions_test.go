@@ -4,6 +4,7 @@ package pgstore_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -37,5 +38,14 @@ func TestLackedPermissions(t *testing.T) {
 	permissions := lacked("pg_read_all_data")
 	if !slices.Contains(permissions, "INSERT on seckill.audit_log") || !slices.Contains(permissions, "EXECUTE on seckill.fence_reservations") {
 		t.Errorf("a reader lacks only %q", permissions)
+	}
+
+	permissions = lacked("seckill_consumer")
+	for _, table := range []string{"stock_tally", "stock_supply", "incident"} {
+		if !slices.ContainsFunc(permissions, func(p string) bool {
+			return strings.Contains(p, "SELECT") && strings.HasSuffix(p, " on seckill."+table)
+		}) {
+			t.Errorf("%s is not among what a consumer lacks: %q", table, permissions)
+		}
 	}
 }

@@ -32,9 +32,7 @@ func (s *Store) NoteTallies(ctx context.Context, notes map[reservation.VersionID
 		batch.Queue(sql, versionArgs(v, note.Units, note.FreeOnly)...)
 	}
 
-	err := s.write(ctx, "record the tallies of the stock rows", func(tx pgx.Tx) error { return tx.SendBatch(ctx, &batch).Close() })
-
-	return unlessDenied(err)
+	return s.write(ctx, "record the tallies of the stock rows", func(tx pgx.Tx) error { return tx.SendBatch(ctx, &batch).Close() })
 }
 
 // Tally returns a version's stored tally, or nil.
@@ -42,17 +40,8 @@ func (s *Store) Tally(ctx context.Context, v reservation.VersionID) (*ledger.Tal
 	found, err := collect(ctx, s, "read the tally of "+v.String(), pgx.RowToAddrOfStructByPos[ledger.Tally],
 		`SELECT units, free_only FROM seckill.stock_tally WHERE `+ofVersion, versionArgs(v)...)
 	if len(found) == 0 {
-		return nil, unlessDenied(err)
+		return nil, err
 	}
 
 	return found[0], err
-}
-
-// unlessDenied lets a login go on reselling that was granted single privileges before this table existed. It then has no tallies.
-func unlessDenied(err error) error {
-	if sqlState(err) == "42501" { // insufficient_privilege
-		return nil
-	}
-
-	return err
 }

@@ -97,7 +97,6 @@ type ActivityRecords struct {
 	UnplacedRejections int64
 	Tasks              []Task
 	Incidents          []Incident
-	IncidentsDenied    bool // the login may not read them
 }
 
 // ActionRejected is the action of rejections in [ActivityRecords].Claims. No audit entry has it.

@@ -49,7 +49,6 @@ the job is stuck: 作业卡住
 fix the cause, or restart the daemon: 请排除原因，否则重启守护进程
 the only channel is a webhook that receives only tasks, so nobody hears of an outage of Redis or PostgreSQL: 唯一的通知渠道是只接收任务的 Webhook，Redis 或 PostgreSQL 故障时不会有人收到通知
 set notify.webhook.events to all, or add a chat or Alertmanager channel, and restart the daemon: 请把 notify.webhook.events 设为 all，或增加群聊或 Alertmanager 渠道，然后重启守护进程
-'this login may not read the incidents: grant it SELECT on seckill.incident': 该账号无权读取故障记录：请授予它 seckill.incident 的 SELECT 权限
 no notification channel is configured, so the daemon tells nobody when a sale needs an operator: 未配置通知渠道，秒杀需要人工处理时，守护进程不会通知任何人
 ? set a channel under notify, and run `reconciler notify test` (docs/operate/calls.md). If its URL is in credentials/, run doctor with sudo
 : 请在 notify 下配置一个渠道，并执行 `reconciler notify test`（docs/operate/calls.md）。如果其 URL 放在 credentials/ 中，请用 sudo 执行 doctor
