@@ -30,12 +30,12 @@ func TestAnswersOfASaleThatRedisLacks(t *testing.T) {
 		registry         string
 		purchase, lookup client.State
 	}{
-		"selling":                  {`SELECT`, unknown, unknown},
-		"ended":                    {`UPDATE seckill.scope SET ends_at = now()`, unknown, unknown},
-		"closed":                   {closeAll, unknown, unknown},
-		"drained":                  {drainAll, notOnSale, nothing},
-		"past retention":           {expireAll, notOnSale, nothing},
-		"drained, an older schema": {drainAll + `; DROP FUNCTION seckill.sale_versions`, unknown, unknown},
+		"selling":                      {`SELECT`, unknown, unknown},
+		"ended":                        {`UPDATE seckill.scope SET ends_at = now()`, unknown, unknown},
+		"closed":                       {closeAll, unknown, unknown},
+		"drained":                      {drainAll, notOnSale, nothing},
+		"past retention":               {expireAll, notOnSale, nothing},
+		"drained, but the query fails": {drainAll + `; DROP FUNCTION seckill.sale_versions`, unknown, unknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -115,7 +115,7 @@ func TestASKUThatNoStoreKnowsIsNotOnSale(t *testing.T) {
 	s.want(s.newGateway(s.consumer), "winner", client.StateOrderCreated, client.StateOrderCreated, "only the order is left")
 
 	s.exec(`DROP FUNCTION seckill.sale_versions`)
-	otherActivity.want(g, "bob", unknown, unknown, "an older schema")
+	otherActivity.want(g, "bob", unknown, unknown, "the query fails")
 }
 
 func TestAnUnregisteredSaleThatRedisHasOrHadIsBusy(t *testing.T) {

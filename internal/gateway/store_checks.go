@@ -136,7 +136,7 @@ func (b *backend) checkPostgres(ctx context.Context) error {
 
 	_, err := claims.SaleVersions(ctx, b.postgres.Pool(), []claims.SKU{{ActivityID: anyID, SKUID: anyID}})
 	if errors.Is(err, claims.ErrCannotTell) {
-		return fmt.Errorf("%w: it is a read replica, or `reconciler migrate up` has not run", err)
+		return fmt.Errorf("%w: it is a read replica", err)
 	}
 
 	return err

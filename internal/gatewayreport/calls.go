@@ -23,27 +23,20 @@ type traffic struct {
 
 func (t traffic) with(process Instance) traffic {
 	if process.State == Reporting {
-		t.latest = t.latest.plus(process.withoutBadLinks(process.Latest, latestPeriod))
+		t.latest = t.latest.plus(process.Latest.withoutBadLinks())
 	}
 
 	if process.age < time.Minute && len(process.Minutes) > 0 {
-		t.lastMinute = t.lastMinute.plus(process.withoutBadLinks(process.Minutes[0], time.Minute))
+		t.lastMinute = t.lastMinute.plus(process.Minutes[0].withoutBadLinks())
 	}
 
 	return t
 }
 
-// withoutBadLinks drops the refused product pages from the counts of a period, as long as most pages are answered.
-// Release 0.9.0 does not tell them apart, so a trickle of its invalid requests is taken for such pages.
-func (r Report) withoutBadLinks(c Counts, period time.Duration) Counts {
-	pages := c.RefusedPages
-	invalid := Counts{Refused: ByCode{codeInvalid: c.Refused[codeInvalid]}}
-	if r.SentAt.IsZero() && !invalid.beyondTrickle(period) {
-		pages = invalid.Refused
-	}
-
-	if pages.total() <= c.Pages {
-		c.Refused = c.Refused.combined(pages, -1).sanitized()
+// withoutBadLinks drops the refused product pages, as long as most pages are answered.
+func (c Counts) withoutBadLinks() Counts {
+	if c.RefusedPages.total() <= c.Pages {
+		c.Refused = c.Refused.combined(c.RefusedPages, -1).sanitized()
 		c.RefusedPages = nil
 	}
 

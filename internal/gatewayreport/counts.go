@@ -39,7 +39,7 @@ type Counts struct {
 	Pages     int64  `json:"product_pages,omitempty"`
 	Refused   ByCode `json:"refused,omitempty"` // calls and connections that got no answer for the buyer
 
-	RefusedPages ByCode `json:"refused_product_pages,omitempty"` // a part of Refused, which release 0.9.0 does not send
+	RefusedPages ByCode `json:"refused_product_pages,omitempty"` // a part of Refused
 }
 
 // Total counts all calls.

@@ -68,10 +68,8 @@ func TestWhenBuyersCannotBuy(t *testing.T) {
 		"scaling down in a quiet hour":  {"q z x|. . .", ""},
 	} {
 		for offset := range 4 {
-			for _, old := range []bool{false, true} {
-				if got := fleetEvents(strings.Split(c.fleet, "|"), offset, old); got != c.want {
-					t.Errorf("%s, offset %d, release 0.9.0 %t: %q, want %q", name, offset, old, got, c.want)
-				}
+			if got := fleetEvents(strings.Split(c.fleet, "|"), offset); got != c.want {
+				t.Errorf("%s, offset %d: %q, want %q", name, offset, got, c.want)
 			}
 		}
 	}
@@ -84,11 +82,10 @@ type stagedProcess struct {
 	totals  Counts
 }
 
-// stagedFleet plays instances of this release, whose clocks are an hour behind, or of release 0.9.0.
+// stagedFleet plays instances whose clocks are an hour behind.
 type stagedFleet struct {
 	Reading
 
-	old     bool
 	running map[string]*stagedProcess
 }
 
@@ -104,11 +101,7 @@ func (f *stagedFleet) play(name string, letter byte) {
 		return
 	}
 
-	clock := f.Now
-	if !f.old {
-		clock = clock.Add(-time.Hour)
-	}
-
+	clock := f.Now.Add(-time.Hour)
 	if p == nil {
 		p = &stagedProcess{slot: len(f.Reports)}
 		f.running[name] = p
@@ -118,24 +111,15 @@ func (f *stagedFleet) play(name string, letter byte) {
 	stored := &f.Reports[p.slot]
 	stored.At = f.Now
 	p.totals = p.totals.plus(callsOf[letter])
-	if f.old {
-		p.totals.RefusedPages = nil
-	}
-
 	p.history.Update(&stored.Report, clock, p.totals)
-
-	if f.old {
-		stored.SentAt = time.Time{}
-		stored.ServedAt = time.Time{}
-	}
 }
 
 // fleetEvents checks after every fourth report, and lists the tasks that open and close.
-func fleetEvents(instances []string, offset int, old bool) string {
+func fleetEvents(instances []string, offset int) string {
 	const perPhase = int(2 * time.Minute / Interval)
 
 	var (
-		fleet  = stagedFleet{old: old, running: map[string]*stagedProcess{}}
+		fleet  = stagedFleet{running: map[string]*stagedProcess{}}
 		watch  Watch
 		open   map[string]bool
 		events []string

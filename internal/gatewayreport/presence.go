@@ -26,24 +26,16 @@ type Server struct {
 	Peers  []string  `json:"peers,omitempty"` // the instances that ran beside it, and so do not replace it
 }
 
-// uptime is that of the last report. Release 0.9.0 does not send its clock, which may then be ahead of Redis's.
-func (s Stored) uptime() time.Duration { return cmp.Or(s.SentAt, s.At).Sub(s.StartedAt).Abs() }
+// uptime is that of the last report.
+func (s Stored) uptime() time.Duration { return s.SentAt.Sub(s.StartedAt).Abs() }
 
 // sinceServing is how long ago the process last served a buyer. It is at least [Window] if that was longer ago, or never.
-// For release 0.9.0, it is the shortest time that the counts allow.
 func (i Instance) sinceServing() time.Duration {
-	minutes := slices.IndexFunc(i.Minutes, func(c Counts) bool { return c.served() > 0 })
-
-	switch {
-	case !i.ServedAt.IsZero():
-		return i.age + min(i.SentAt.Sub(i.ServedAt).Abs(), Window)
-	case i.Latest.served() > 0:
-		return i.age
-	case minutes >= 0:
-		return i.age + max(time.Duration(minutes)*time.Minute, latestPeriod)
-	default:
+	if i.ServedAt.IsZero() {
 		return Window
 	}
+
+	return i.age + min(i.SentAt.Sub(i.ServedAt).Abs(), Window)
 }
 
 func (f Fleet) where(keep func(Instance) bool) []Instance {

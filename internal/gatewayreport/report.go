@@ -39,7 +39,7 @@ type Report struct {
 	Latest  Counts   `json:"latest"`  // of the last [latestPeriod]
 	Minutes []Counts `json:"minutes"` // of each minute of the [Window], the newest first
 
-	// These are by the instance's clock, like StartedAt. Release 0.9.0 sends neither.
+	// These are by the instance's clock, like StartedAt.
 	SentAt   time.Time `json:"sent_at,omitzero"`
 	ServedAt time.Time `json:"served_at,omitzero"` // the first report after it last served a buyer
 }

@@ -86,10 +86,7 @@ func (h *inheritance) restoreGroups(groups []worker.Group, now time.Time) []work
 		if at < 0 || g.Lag == 0 {
 			continue
 		}
-		old := &h.groups[at]
-		if old.Lag > 0 {
-			old.OldestMS = cmp.Or(old.OldestMS, g.OldestMS) // 0.4.0 did not store it
-		}
+		old := h.groups[at]
 		if old.OldestMS == g.OldestMS {
 			groups[i].Stuck = max(g.Stuck, old.Stuck+now.Sub(h.at))
 		}

@@ -71,8 +71,8 @@ func updated(measured, live worker.Group) worker.Group {
 	return live
 }
 
-// wasRead is false for a failed reading, and for the lack of one. Those of 0.10.0 have no time.
-func wasRead(g worker.Group) bool { return g.Unread == "" && (!g.ReadAt.IsZero() || g.Online >= 0) }
+// wasRead is false for a failed reading, and for the lack of one.
+func wasRead(g worker.Group) bool { return g.Unread == "" && !g.ReadAt.IsZero() }
 
 // Consumer is a consumer group as the status shows it.
 type Consumer struct {

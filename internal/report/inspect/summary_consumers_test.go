@@ -48,11 +48,11 @@ func TestWhenADesertedGroupNotifies(t *testing.T) {
 		"unlisted members":          {soon, func(_ *facts, g *worker.Group) { g.Online = -1 }, "unchecked"},
 		"behind a proxy":            {soon, func(_ *facts, g *worker.Group) { g.Proxied = true }, "unchecked"},
 		"a newer reading has members": {soon, func(f *facts, g *worker.Group) {
-			f.liveGroups = []worker.Group{{Name: g.Name, Topic: g.Topic, Online: 1}}
+			f.liveGroups = []worker.Group{{Name: g.Name, Topic: g.Topic, Online: 1, ReadAt: f.now}}
 		}, ""},
 		"another activity's group": {soon, func(f *facts, g *worker.Group) {
 			f.Config.RocketMQ.Routes = []config.Route{{Activities: []string{"a"}, ConsumerGroup: "own"}}
-			f.seen.Waits.Groups = append(f.seen.Waits.Groups, worker.Group{Name: "own", Topic: g.Topic, Online: 1})
+			f.seen.Waits.Groups = append(f.seen.Waits.Groups, worker.Group{Name: "own", Topic: g.Topic, Online: 1, ReadAt: f.now})
 		}, ""},
 	} {
 		f, g := desertedSale(c.startsIn)
@@ -104,7 +104,6 @@ func TestTheLineAboutConsumers(t *testing.T) {
 		"unlisted members": {-time.Hour, func(_ *facts, g *worker.Group) { g.Online = -1 }, "members unknown, backlog 0"},
 		"unreadable":       {-time.Hour, func(_ *facts, g *worker.Group) { g.Unread = "broker_unreachable" }, "could not be checked"},
 		"no daemon":        {-time.Hour, func(f *facts, _ *worker.Group) { f.seen.Waits = nil }, "is unchecked"},
-		"an older leader":  {-time.Hour, func(_ *facts, g *worker.Group) { g.ReadAt = time.Time{} }, "0 members, backlog 0."},
 		"a newer reading has failed": {time.Minute, func(f *facts, g *worker.Group) {
 			f.liveGroups = []worker.Group{{Name: g.Name, Topic: g.Topic, Unread: "broker_unreachable", ReadAt: f.now}}
 		}, "measured 12 s ago"},

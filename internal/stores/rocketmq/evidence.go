@@ -49,8 +49,7 @@ const UnknownQueueUnreadable = CauseQueueUnreadable
 // UnknownDelayedUnread is a cause that only [WithoutDelayed] gives.
 const UnknownDelayedUnread = "delayed_not_read"
 
-// UnknownTimerWheel is a cause that only releases up to 0.2.0 give. Their tasks may still be stored, and its
-// metric stays, at zero.
+// UnknownTimerWheel is only in stored tasks of releases up to 0.2.0, which keep its text.
 const UnknownTimerWheel = "timer_wheel_retries"
 
 // UnknownCauses lists the causes that the daemon's passes can give.
@@ -59,7 +58,7 @@ func UnknownCauses() []string {
 		UnknownInvalidQuery, UnknownNameServers, UnknownNoRoute, UnknownGroup, UnknownBroker,
 		UnknownBrokerMissing, UnknownQueueMissing, UnknownMasterMissing, UnknownRegistry, UnknownRefused,
 		UnknownProtocol, UnknownQueueChanged, UnknownBatchQueue, reservation.CauseRetentionPassed, UnknownWindowTooLarge,
-		UnknownInterrupted, UnknownClockSkew, UnknownDispatchBehind, UnknownTimerWheel, UnknownPOP,
+		UnknownInterrupted, UnknownClockSkew, UnknownDispatchBehind, UnknownPOP,
 		UnknownOffsetBeyond, UnknownDelayLevel, UnknownKey, UnknownQueueUnreadable,
 	}
 }

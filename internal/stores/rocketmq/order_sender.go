@@ -1,7 +1,6 @@
 package rocketmq
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -128,14 +127,7 @@ func formOf(c config.RocketMQ) string {
 
 // senderOf tells who sent one copy of the query's message.
 func senderOf(r remoting.Record, q reservation.MessageQuery) reservation.Senders {
-	form := r.Properties[FormProperty]
-	// Releases up to 0.2.0 set no mark, and always sent the contract's message.
-	if form == "" && q.Sends > 1 {
-		if body, err := reservation.NewOrderMessage(q.Of).Marshal(); err == nil && bytes.Equal(body, r.Body) {
-			form = formOf(config.RocketMQ{Tag: r.Properties[remoting.PropertyTags]})
-		}
-	}
-	switch form {
+	switch r.Properties[FormProperty] {
 	case "":
 		return reservation.SentByGateway
 	case q.Form:

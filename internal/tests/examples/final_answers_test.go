@@ -76,9 +76,9 @@ func leaveEveryDeadEnd(t *testing.T, startGateway func(*sale)) {
 	expect("drained", "loser", sku, client.CodeNotOnSale, client.CodeNotFound)
 
 	exec(`ALTER FUNCTION seckill.sale_versions RENAME TO hidden_sale_versions`)
-	expect("an older schema", "winner", sku, "ORDER_CREATED", "ORDER_CREATED")
-	expect("an older schema", "loser", sku, client.CodeSystemBusy, client.CodeSystemBusy)
-	expect("an older schema", "loser", "8801", client.CodeSystemBusy, client.CodeSystemBusy)
+	expect("the query fails", "winner", sku, "ORDER_CREATED", "ORDER_CREATED")
+	expect("the query fails", "loser", sku, client.CodeSystemBusy, client.CodeSystemBusy)
+	expect("the query fails", "loser", "8801", client.CodeSystemBusy, client.CodeSystemBusy)
 
 	exec(countingSaleVersions)
 	exec(`UPDATE seckill.scope SET starts_at = '2000-01-01', ends_at = '2000-01-02', retention_until = '2000-01-09', drained_at = NULL WHERE activity_version = 1`)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // SKU names a SKU of an activity.
@@ -20,16 +19,14 @@ type Version struct {
 	Drained         []int64 // the closed buckets that can get no further order, in ascending order
 }
 
-// ErrCannotTell means that the server is a standby, or that its schema is older than release 0.8.0.
+// ErrCannotTell means that the server is a standby.
 var ErrCannotTell = errors.New("this PostgreSQL cannot tell which sales are over")
-
-const undefinedFunction = "42883"
 
 // SaleVersions reads the versions of each SKU, the newest first. A SKU without any is not registered.
 func SaleVersions(ctx context.Context, db Querier, skus []SKU) (map[SKU][]Version, error) {
 	versions, rows, err := readVersions(ctx, db, skus, `
 		SELECT activity_id, sku_id, version, buckets, retention_until, expired, drained_buckets FROM seckill.sale_versions($1::text[], $2::text[])`)
-	if failure, ok := errors.AsType[*pgconn.PgError](err); ok && failure.Code == undefinedFunction || err == nil && rows == 0 {
+	if err == nil && rows == 0 {
 		return nil, ErrCannotTell
 	}
 	return versions, err
