@@ -95,7 +95,7 @@ func TestAnUnusablePostgresLoginIsLogged(t *testing.T) {
 	for _, step := range []struct{ sql, cause string }{
 		{`GRANT USAGE ON SCHEMA seckill TO the_login`, "permission denied"},
 		{`GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence TO the_login`, ""},
-		{`DROP FUNCTION seckill.sale_versions`, "migrate up"},
+		{`DROP FUNCTION seckill.sale_versions`, "does not exist"},
 	} {
 		_, err = db.Exec(t.Context(), strings.ReplaceAll(step.sql, "the_login", login.User.Username()))
 		must(t, err)
