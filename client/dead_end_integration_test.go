@@ -30,12 +30,12 @@ func TestAnswersOfASaleThatRedisLacks(t *testing.T) {
 		registry         string
 		purchase, lookup client.State
 	}{
-		"selling":                      {`SELECT`, unknown, unknown},
-		"ended":                        {`UPDATE seckill.scope SET ends_at = now()`, unknown, unknown},
-		"closed":                       {closeAll, unknown, unknown},
-		"drained":                      {drainAll, notOnSale, nothing},
-		"past retention":               {expireAll, notOnSale, nothing},
-		"drained, but the query fails": {drainAll + `; DROP FUNCTION seckill.sale_versions`, unknown, unknown},
+		"selling":               {`SELECT`, unknown, unknown},
+		"ended":                 {`UPDATE seckill.scope SET ends_at = now()`, unknown, unknown},
+		"closed":                {closeAll, unknown, unknown},
+		"drained":               {drainAll, notOnSale, nothing},
+		"past retention":        {expireAll, notOnSale, nothing},
+		"drained, on a standby": {drainAll + "; " + asOnAStandby, unknown, unknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -64,13 +64,16 @@ func TestLookupTellsAnExpiredSaleFromALostOne(t *testing.T) {
 		t.Errorf("an unregistered SKU: %v", err)
 	}
 
-	exec(`CREATE OR REPLACE FUNCTION seckill.sale_versions(activities text[], skus text[])
-		RETURNS TABLE (activity_id text, sku_id text, version bigint, buckets bigint, retention_until timestamptz, expired boolean, drained_buckets bigint[])
-		LANGUAGE plpgsql AS 'BEGIN END'`)
-	want("expired, and no rows, as on a standby", nothing)
+	exec(asOnAStandby)
+	want("expired, on a standby", nothing)
 	exec(`DROP FUNCTION seckill.sku_versions`)
 	s.wantLookup(s.gateway(s.rdb, client.Options{Orders: s.consumer}), "bob", unknown, "the query fails")
 }
+
+// asOnAStandby makes sale_versions return no rows.
+const asOnAStandby = `CREATE OR REPLACE FUNCTION seckill.sale_versions(activities text[], skus text[])
+RETURNS TABLE (activity_id text, sku_id text, version bigint, buckets bigint, retention_until timestamptz, expired boolean, drained_buckets bigint[])
+LANGUAGE plpgsql AS 'BEGIN END'`
 
 // slowRegistry counts the queries of the registry, and holds them until open is closed.
 type slowRegistry struct {

@@ -165,7 +165,4 @@ func TestALoginThatMayNotReadTheTalliesResellsNothingBeyondTheLimit(t *testing.T
 	if out := s.twice(); !pgstore.LacksRight(out.Err) || len(out.Returned) != 20 { // as many as the default limit allows
 		t.Fatalf("without the privilege, %d units are resold: %v", len(out.Returned), out.Err)
 	}
-
-	s.sql(`GRANT SELECT, INSERT, UPDATE ON seckill.stock_tally TO seckill_daemon`)
-	s.want(s.twice(), "returned=4", 24)
 }

@@ -76,9 +76,10 @@ func leaveEveryDeadEnd(t *testing.T, startGateway func(*sale)) {
 	expect("drained", "loser", sku, client.CodeNotOnSale, client.CodeNotFound)
 
 	exec(`ALTER FUNCTION seckill.sale_versions RENAME TO hidden_sale_versions`)
-	expect("the query fails", "winner", sku, "ORDER_CREATED", "ORDER_CREATED")
-	expect("the query fails", "loser", sku, client.CodeSystemBusy, client.CodeSystemBusy)
-	expect("the query fails", "loser", "8801", client.CodeSystemBusy, client.CodeSystemBusy)
+	exec(asOnAStandby)
+	expect("a standby", "winner", sku, "ORDER_CREATED", "ORDER_CREATED")
+	expect("a standby", "loser", sku, client.CodeSystemBusy, client.CodeSystemBusy)
+	expect("a standby", "loser", "8801", client.CodeSystemBusy, client.CodeSystemBusy)
 
 	exec(countingSaleVersions)
 	exec(`UPDATE seckill.scope SET starts_at = '2000-01-01', ends_at = '2000-01-02', retention_until = '2000-01-09', drained_at = NULL WHERE activity_version = 1`)
@@ -104,7 +105,14 @@ func leaveEveryDeadEnd(t *testing.T, startGateway func(*sale)) {
 //nolint:unqueryvet // the wrapper returns whatever the function does
 const countingSaleVersions = `
 CREATE SEQUENCE public.queries;
+DROP FUNCTION seckill.sale_versions;
 CREATE FUNCTION seckill.sale_versions(text[], text[])
 RETURNS TABLE (activity_id text, sku_id text, version bigint, buckets bigint, retention_until timestamptz, expired boolean, drained_buckets bigint[])
 LANGUAGE sql SECURITY DEFINER AS $$ SELECT nextval('public.queries'); SELECT * FROM seckill.hidden_sale_versions($1, $2) $$;
+GRANT EXECUTE ON FUNCTION seckill.sale_versions TO PUBLIC`
+
+// asOnAStandby makes sale_versions return no rows.
+const asOnAStandby = `CREATE FUNCTION seckill.sale_versions(activities text[], skus text[])
+RETURNS TABLE (activity_id text, sku_id text, version bigint, buckets bigint, retention_until timestamptz, expired boolean, drained_buckets bigint[])
+LANGUAGE plpgsql AS 'BEGIN END';
 GRANT EXECUTE ON FUNCTION seckill.sale_versions TO PUBLIC`
