@@ -120,3 +120,15 @@ func TestAStepBelowTheHighestIsMissing(t *testing.T) {
 		t.Errorf("after the advice: %v", err)
 	}
 }
+
+// A deployment that is rolled back runs the older release's `migrate up --with-reference` again.
+func TestUpAcceptsANewerReferenceSchema(t *testing.T) {
+	t.Parallel()
+
+	url := stacktest.Database(t, stacktest.Shared(t))
+	exec(t, connect(t, url), `INSERT INTO seckill.reference_version (version_id, is_applied) VALUES (999, true)`)
+
+	if done, err := migrations.Up(t.Context(), url, migrations.Options{WithReference: true}); err != nil || len(done) > 0 {
+		t.Errorf("applied %v: %v", done, err)
+	}
+}

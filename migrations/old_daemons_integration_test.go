@@ -4,13 +4,17 @@ package migrations_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/setup/adopt"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/migrations"
 )
@@ -120,5 +124,46 @@ func TestUpReadsThisReleaseFromTheLease(t *testing.T) {
 
 	if _, err := migrations.Up(t.Context(), s.migrateURL, migrations.Options{}); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAdoptApplyRefusesWhileALockedOutDaemonRuns(t *testing.T) {
+	t.Parallel()
+
+	s := shopAt(t, lastStepOfRelease010)
+	lead(t, leaseSession(t, s.url, "a/1"))
+
+	plan := t.TempDir()
+	for name, text := range map[string]string{adopt.SetupFile: "-- run: reconciler migrate up", "config.yaml": "", adopt.OrdersFile: "", adopt.UndoFile: ""} {
+		if err := os.WriteFile(filepath.Join(plan, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if err := adopt.Apply(t.Context(), plan, s.url, func(string) {}); !strings.Contains(fmt.Sprint(err), "a/1 (leader)") {
+		t.Errorf("want a refusal: %v", err)
+	}
+}
+
+func TestARollbackRestoresTheGuardsOfRelease011(t *testing.T) {
+	t.Parallel()
+
+	const guards = `
+		SELECT concat(pg_get_functiondef(oid), proacl) FROM pg_proc WHERE proname IN ('put_back_only_withheld', 'create_fence_triggers')
+		UNION ALL SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgname = 'put_back_only_withheld' ORDER BY 1`
+
+	s := shopAt(t, lastStepOfRelease011)
+	released := all(t, s.super, guards)
+
+	if _, err := migrations.Up(t.Context(), s.migrateURL, migrations.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	if left := all(t, s.super, guards); len(left) != len(released)-3 {
+		t.Errorf("%d of %d definitions are left", len(left), len(released))
+	}
+
+	downTo(t, s.migrateURL, lastStepOfRelease011)
+	if diff := cmp.Diff(released, all(t, s.super, guards)); diff != "" {
+		t.Errorf("(-0.11.0 +rolled back):\n%s", diff)
 	}
 }

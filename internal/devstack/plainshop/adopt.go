@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 
+	"github.com/seckill/reconciler/internal/connstring"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -53,6 +54,18 @@ func (s *Shop) adopt(database string) {
 
 	s.Exec(afterAdoptionSQL)
 	s.editConfig(observing, "mode: act")
+}
+
+// Upgrade migrates as docs/adopt/upgrading.md says. Processes that start later run this checkout's program.
+func (s *Shop) Upgrade() {
+	s.tb.Helper()
+
+	s.program = stacktest.Program(s.tb)
+
+	owner := connstring.WithRole(s.DB.Config().ConnString(), "seckill_owner")
+	if out, err := s.command(s.tb.Context(), []string{"RECONCILER_POSTGRES_MIGRATE_URL=" + owner}, "migrate", "up").CombinedOutput(); err != nil {
+		s.tb.Fatalf("migrate up: %v\n%s", err, out)
+	}
 }
 
 func (s *Shop) editConfig(lines *regexp.Regexp, replacement string) {

@@ -32,14 +32,14 @@ type builtInConsumer struct {
 	skipped   []int64 // lower order ids, which may commit later
 }
 
-func (s *Shop) startBuiltInConsumer(login string) *builtInConsumer {
+func (s *Shop) startBuiltInConsumer() *builtInConsumer {
 	s.tb.Helper()
 
 	ctx := s.tb.Context()
 	s.Exec(createOrderSQL)
 
-	cmd := s.command(ctx, []string{"RECONCILER_CONSUMER_POSTGRES_URL=" + login, "RECONCILER_CONSUMER_METRICS_LISTEN=127.0.0.1:0"}, "consume")
-	c := &builtInConsumer{shop: s, process: stacktest.StartConsumer(s.tb, cmd), committed: map[string]time.Time{}}
+	s.StartConsumer()
+	c := &builtInConsumer{shop: s, process: s.Consumers[0], committed: map[string]time.Time{}}
 
 	var watching sync.WaitGroup
 
@@ -53,6 +53,14 @@ func (s *Shop) startBuiltInConsumer(login string) *builtInConsumer {
 	s.tb.Cleanup(watching.Wait)
 
 	return c
+}
+
+// StartConsumer adds a process to the [BuiltIn] consumer's group. [Consumer.Pause] holds back only the first.
+func (s *Shop) StartConsumer() {
+	s.tb.Helper()
+
+	settings := []string{"RECONCILER_CONSUMER_POSTGRES_URL=" + s.consumerLogin, "RECONCILER_CONSUMER_METRICS_LISTEN=127.0.0.1:0"}
+	s.Consumers = append(s.Consumers, stacktest.StartConsumer(s.tb, s.command(s.tb.Context(), settings, "consume")))
 }
 
 // RejectEvery makes the [BuiltIn] consumer's function reject each buyer whose number is a multiple of n.

@@ -49,6 +49,8 @@ type Options struct {
 	TextUserIDs bool
 	// GatewayProgram replaces the gateways' binary, for example with an earlier release.
 	GatewayProgram string
+	// Release is the binary of an earlier release. It installs the shop, and runs everything until [Shop.Upgrade].
+	Release string
 }
 
 // Patient lists the settings that keep a slow machine from looking like an outage.
@@ -73,13 +75,17 @@ type Shop struct {
 	Topic, Group string
 	Consumer     Consumer
 	GatewayLogin string // the URL with which gateways read PostgreSQL
+	// Consumers are the processes of the [BuiltIn] consumer, the oldest first.
+	Consumers []*stacktest.Server
 
 	tb    testing.TB
 	stack *devstack.Stack
 	dir   string // the plan of the adoption, with the daemon's config.yaml
 	env   []string
 
+	program        string
 	gatewayProgram string
+	consumerLogin  string
 	health         postgresHealth
 
 	mu        sync.Mutex
@@ -96,7 +102,7 @@ func Open(tb testing.TB, stack *devstack.Stack, o Options) *Shop {
 	s := &Shop{
 		Redis: stacktest.RedisTarget{Addrs: []string{redisAddr}}.Client(tb),
 		Keys:  reservation.Keyspace(stacktest.Scope(tb).ActivityID + ":"),
-		tb:    tb, stack: stack, dir: tb.TempDir(), gatewayProgram: o.GatewayProgram,
+		tb:    tb, stack: stack, dir: tb.TempDir(), program: cmp.Or(o.Release, stacktest.Program(tb)), gatewayProgram: o.GatewayProgram,
 		cancelled: map[string]time.Time{},
 	}
 	s.Topic, s.Group = stacktest.Topic(tb, stack, queues)
@@ -117,7 +123,8 @@ func Open(tb testing.TB, stack *devstack.Stack, o Options) *Shop {
 
 	if o.Consumer == BuiltIn {
 		s.adopt(database)
-		s.Consumer = s.startBuiltInConsumer(stacktest.LoginURL(tb, stack, database, "plain_consumer", "seckill_consumer"))
+		s.consumerLogin = stacktest.LoginURL(tb, stack, database, "plain_consumer", "seckill_consumer")
+		s.Consumer = s.startBuiltInConsumer()
 	} else {
 		s.Consumer = s.startInsertingConsumer(consumerLogin)
 		s.adopt(database)
@@ -158,7 +165,7 @@ func (s *Shop) Exec(sql string, args ...any) {
 // command is the program with the shop's settings. Linux shares the CPU among sessions, so it gets one of its own, as
 // each server has.
 func (s *Shop) command(ctx context.Context, settings []string, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, stacktest.Program(s.tb), args...)
+	cmd := exec.CommandContext(ctx, s.program, args...)
 	cmd.Dir = s.dir
 	cmd.Env = slices.Concat(s.env, settings)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}

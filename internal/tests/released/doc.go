@@ -8,12 +8,13 @@
 //
 //	go test -tags slow ./internal/tests/released -run NothingIsLost -record ../../..
 //
-// The list of names, testdata/names.txt, is kept by hand.
+// The list of names, testdata/names.txt, is kept by hand. So is testdata/settings.txtar, which says how.
 //
 // Names are not enough, so TestMatrixUpgrade runs a script of ordinary use against each release, upgrades,
-// and runs it again. It builds the releases from their commits, so it needs a clone with its history:
+// and runs it again. The other matrix tests upgrade during a sale, and migrate beside daemons that are too old. They build
+// the releases from their commits, so they need a clone with its history:
 //
-//	go test -tags matrix ./internal/tests/released -run TestMatrixUpgrade
+//	go test -tags matrix ./internal/tests/released
 //
-// With -upgrade-to COMMIT it upgrades to that commit in place of the working tree.
+// With -upgrade-to COMMIT, TestMatrixUpgrade upgrades to that commit in place of the working tree.
 package released
