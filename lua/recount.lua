@@ -5,7 +5,7 @@
 --
 -- KEYS  1 meta  2 stock  3 soldout
 -- ARGV  1 initial  2 available  3 reserved  4 released_total, as seen; '' for
---       a released_total that is not there
+--       a field that is not there
 --       5 initial  6 available  7 reserved  8 released_total, as they shall be
 --       9 now_ms (0: Redis TIME)
 -- reply {code, initial, available, reserved}, the numbers being those after the
@@ -14,7 +14,7 @@
 --   3 NOT_STOPPED: the state is neither PAUSED nor CLOSED
 --   5 CHANGED: the stock is not the one that was seen
 --   6 BAD_SUM: the new initial is not available + reserved
---   7 REFUSED: meta or stock missing or incomplete, retention passed
+--   7 REFUSED: stock missing, meta missing or incomplete, retention passed
 -- error WRONGDATA <key or ARGV[n]>, before any write
 
 -- BEGIN helpers: `go generate` copies them from internal/helpers/helpers.lua
@@ -49,7 +49,7 @@ local stock = redis.call('HMGET', KEYS[2], 'initial', 'available', 'reserved', '
 local function reply(code)
   return {code, num(stock[1]) or '', num(stock[2]) or '', num(stock[3]) or ''}
 end
-if not (meta[1] and meta[2] and stock[1] and stock[2] and stock[3]) then return reply(7) end
+if not (meta[1] and meta[2] and (stock[1] or stock[2] or stock[3])) then return reply(7) end
 local retention = num(meta[2])
 if not retention then return wrong(KEYS[1]) end
 local clock = millis(redis.call('TIME'))

@@ -96,7 +96,7 @@ func TestRecount(t *testing.T) {
 		{"meta gone", then(stopped(), noKey(metaKey)), run(), answer(7, 10, 7, 1), nil},
 		{"no state", then(stopped(), lacks(metaKey, "state")), run(), answer(7, 10, 7, 1), nil},
 		{"stock gone", then(stopped(), noKey(stockKey)), run(), answer(7, lua.Missing, lua.Missing, lua.Missing), nil},
-		{"stock incomplete", then(stopped(), lacks(stockKey, "reserved")), run(), answer(7, 10, 7, lua.Missing), nil},
+		{"a counter has gone since", then(stopped(), lacks(stockKey, "reserved")), run(), answer(5, 10, 7, lua.Missing), nil},
 		{"retention passed", stopped(), run(func(w *world, a *lua.RecountArgs) { a.NowMS = w.until }), answer(7, 10, 7, 1), nil},
 	})
 }

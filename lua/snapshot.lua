@@ -42,6 +42,8 @@ if meta[2] then
   if not reply[3] then return wrong(KEYS[1]) end
 end
 local stock = redis.call('HMGET', KEYS[2], 'initial', 'available', 'reserved', 'released_total', 'returned_total')
+-- Redis loses whole keys, so a stock with only some of its counters is damaged, and not lost.
+if (stock[1] or stock[2] or stock[3]) and not (stock[1] and stock[2] and stock[3]) then return wrong(KEYS[2]) end
 for i = 1, 4 do
   reply[3 + i] = ''
   if stock[i] then

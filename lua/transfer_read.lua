@@ -35,6 +35,7 @@ if meta[2] then
   if not reply[3] then return wrong(KEYS[1]) end
 end
 local stock = redis.call('HMGET', KEYS[2], 'initial', 'available', 'reserved')
+if (stock[1] or stock[2] or stock[3]) and not (stock[1] and stock[2] and stock[3]) then return wrong(KEYS[2]) end
 for i = 1, 3 do
   reply[3 + i] = ''
   if stock[i] then

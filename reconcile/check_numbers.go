@@ -39,7 +39,7 @@ func brokenInvariant(k *skuReading) []contradiction {
 		case s.Malformed != "":
 			c.cause, c.message = s.Malformed, s.Malformed
 			c.redis = map[string]any{"malformed": s.Malformed}
-		case s.Stock == nil || len(stockcount.MissingNumbers(*s.Stock)) > 0:
+		case s.Stock == nil || s.Stock.Lost():
 			continue
 		default:
 			var broken bool

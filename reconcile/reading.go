@@ -135,14 +135,14 @@ func skuOf(s reservation.Scope) skuName { return skuName{s.ActivityID, s.SKUID} 
 // orders archived.
 
 // essentialFields are what Redis must have of a bucket for anybody to work on it.
-var essentialFields = []string{"meta", "meta.state", "stock", "stock.initial", "stock.available", "stock.reserved"}
+var essentialFields = []string{"meta", "meta.state", "stock"}
 
 // noteAbandoned takes the buckets that Redis has lost and an operator has closed out of the reconciliation. Only their orders
 // are left, which still count in the sums of the version.
 func noteAbandoned(k *skuReading) {
 	for _, s := range k.Scopes {
 		lost := slices.ContainsFunc(s.Missing, func(field string) bool { return slices.Contains(essentialFields, field) }) ||
-			(s.Stock != nil && min(s.Stock.Initial, s.Stock.Available, s.Stock.Reserved) == stockcount.Missing)
+			(s.Stock != nil && s.Stock.Lost())
 		if lost && s.Bucket.State == reservation.ScopeClosed {
 			*s = scopeReading{Scope: s.Scope, Version: s.Version, Bucket: s.Bucket, Asked: s.Asked, Full: s.Full, Sibling: s.Sibling, Abandoned: true}
 		}

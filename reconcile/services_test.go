@@ -121,7 +121,7 @@ func TestFaults(t *testing.T) {
 		},
 		"incomplete stock": {
 			func(s *sale, _ []booking) { s.do("hdel", reservation.DefaultKeyspace.Stock(s.scopes[1]), "reserved") },
-			[]string{"incomplete", "config_missing 1", "redis 1", "b0 +0", "b1 ?"},
+			[]string{"incomplete", "invariant_broken 1", "redis 1", "b0 +0", "b1 ?"},
 		},
 		"missing meta": {
 			func(s *sale, _ []booking) { s.do("del", reservation.DefaultKeyspace.Meta(s.scopes[1])) },

@@ -70,7 +70,7 @@ type Stocks interface {
 	// Stocks reads the numbers of each scope at one instant of its own.
 	Stocks(ctx context.Context, scopes []reservation.Scope) []StockReply
 	// MissingFields names what each scope lacks of meta and stock: a key
-	// ("stock"), or a field of one ("meta.state").
+	// ("stock"), or a field of meta ("meta.state").
 	MissingFields(ctx context.Context, scopes []reservation.Scope) []FieldsReply
 	// ExpiryPages reads one page of reservation_expiry for each request. A full scan returns every member that
 	// was there throughout at least once. Members may repeat.
@@ -98,13 +98,16 @@ type Stock struct {
 	ReturnedTotal int64 // units that cancelled orders gave back
 }
 
+// Lost reports whether Redis has none of the counters. A stock that lacks only some is malformed.
+func (s Stock) Lost() bool { return s.Initial == Missing }
+
 // Missing stands for a number that is not there.
 const Missing int64 = -1 << 62
 
 // StockReply is a scope's stock, or why it could not be read.
 type StockReply struct {
 	Stock
-	// Malformed describes a key of the wrong type or a field that is not a number. Stock is invalid then.
+	// Malformed describes a key of the wrong type, or a counter that is missing or not a number. Stock is invalid then.
 	Malformed string
 	Err       error
 

@@ -48,28 +48,11 @@ func (c *Counter) ReadStocks(ctx context.Context, scopes []*ScopeReading) {
 		default:
 			s.take(reply.Stock)
 			s.State, s.RetentionMS, s.NowMS = reply.State, reply.RetentionMS, reply.NowMS
-			if missing := MissingNumbers(reply.Stock); len(missing) > 0 {
-				s.Fail(SourceRedis, s.lacks(missing))
+			if reply.Lost() {
+				s.Fail(SourceRedis, s.lacks([]string{"stock"}))
 			}
 		}
 	}
-}
-
-// MissingNumbers names what a stock lacks.
-func MissingNumbers(s Stock) []string {
-	var missing []string
-	for _, f := range []struct {
-		name  string
-		value int64
-	}{{"stock.initial", s.Initial}, {"stock.available", s.Available}, {"stock.reserved", s.Reserved}} {
-		if f.value == Missing {
-			missing = append(missing, f.name)
-		}
-	}
-	if len(missing) == 3 {
-		return []string{"stock"}
-	}
-	return missing
 }
 
 // finished is F of the package comment: the units whose reservations have left

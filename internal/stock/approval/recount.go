@@ -192,7 +192,7 @@ func (a *Approver) releasedTotal(ctx context.Context, scope reservation.Scope, s
 // requirePaused fails unless the scope is PAUSED and has its stock.
 func (r *Recounting) requirePaused(scope reservation.Scope) error {
 	switch {
-	case r.Seen.Initial == "" || r.Seen.Available == "" || r.Seen.Reserved == "":
+	case r.Seen.Initial == "" && r.Seen.Available == "" && r.Seen.Reserved == "":
 		return notRecountable(texts.Named(texts.Cause(reservation.CauseRedisLostIt), reservation.TaskConfigMissing))
 	case r.State == "CLOSED":
 		return notRecountable(texts.Say("recount.closed"))
@@ -226,12 +226,37 @@ func (a *Approver) books(ctx context.Context, scope reservation.Scope) (transfer
 			continue
 		}
 
+		if r.WrongData != "" && a.readDamagedSibling(ctx, books, q) {
+			continue
+		}
+
 		if err := siblingReadable(q.Scope, r); err != nil {
 			return books, err
 		}
 	}
 
 	return books, nil
+}
+
+// readDamagedSibling enters another bucket with damaged counters in the books, so that two such buckets do not wait for
+// each other. It has no units to spare. If its initial stock is no number, it sells nothing until its own recount, which
+// gives it the expected one. The result is false if more than the counters is damaged.
+func (a *Approver) readDamagedSibling(ctx context.Context, books transfer.Books, q transfer.Query) bool {
+	markers, markersErr := a.redis.TransferMarkers(ctx, q.Scope, q.Transfers)
+	_, stock, stockErr := a.redis.StockText(ctx, q.Scope)
+	if markersErr != nil || stockErr != nil {
+		return false
+	}
+
+	books.Buckets[q.Scope.Bucket] = transfer.Reading{Markers: markers}
+
+	initial, err := reservation.ParseNumber(stock.Initial)
+	if err != nil {
+		initial = books.Expected(q.Scope.Bucket)
+	}
+	books.Buckets[q.Scope.Bucket] = transfer.Reading{Markers: markers, Initial: initial}
+
+	return true
 }
 
 // siblingReadable fails, with the remedy, unless another bucket of the version shows its initial stock.

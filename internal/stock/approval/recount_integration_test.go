@@ -139,7 +139,7 @@ func TestRecountBesideABrokenSibling(t *testing.T) {
 		}
 	}
 	sibling := s.scope.VersionID().Scope(1)
-	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Stock(sibling), "initial", "many")
+	s.redis.Set(t.Context(), reservation.DefaultKeyspace.Stock(sibling), "no hash", 0)
 	advises("reconciler reconcile " + texts.BucketFlags(sibling))
 	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(sibling), reservation.DefaultKeyspace.Meta(sibling))
 	advises("reconciler scope close " + texts.VersionFlags(sibling.VersionID()))

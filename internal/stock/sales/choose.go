@@ -198,7 +198,9 @@ func (c Chosen) Scopes() (scopes []reservation.Scope) {
 // the zero value for a bucket that is to be changed.
 func whyLeftOut(b stores.LiveBucket, target lua.State) LeftOut {
 	switch state := b.Redis.State; {
-	case b.Redis.Err != nil:
+	case preventsChange(b.Redis, target) && state != stateLost:
+		return LeftOut{Why: texts.Say("left_out.damaged", "flags", texts.BucketFlags(b.Scope)), Failed: true}
+	case preventsChange(b.Redis, target):
 		return cmp.Or(unreachable(b), LeftOut{Why: texts.Say("left_out.unread", "error", b.Redis.Err), Failed: true})
 	case state == "" && b.ConfirmedAt.IsZero(), state == lua.StatePrepared && target != lua.StateClosed:
 		return LeftOut{Why: texts.Say("left_out.unopened")}

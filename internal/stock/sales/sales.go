@@ -91,7 +91,7 @@ func (m *Manager) liveBuckets(ctx context.Context, scopes []pgstore.RegisteredSc
 	buckets := make([]stores.LiveBucket, len(scopes))
 	current, versionErrs := map[string]int64{}, map[string]error{}
 	var running []reservation.Scope
-	for i, snapshot := range m.redis.Snapshots(ctx, pgstore.ScopesOf(scopes)) {
+	for i, snapshot := range m.redis.SnapshotsWithStates(ctx, pgstore.ScopesOf(scopes)) {
 		id := scopes[i].Scope.ActivityID
 		if _, asked := current[id]; !asked && snapshot.Err == nil {
 			current[id], versionErrs[id] = m.currentVersion(ctx, id)

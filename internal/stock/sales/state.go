@@ -49,7 +49,7 @@ func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target
 			return err
 		}
 	}
-	snapshots := m.redis.Snapshots(ctx, scopes)
+	snapshots := m.redis.SnapshotsWithStates(ctx, scopes)
 	byState, err := movable(scopes, snapshots, target, origin)
 	if err != nil {
 		return err
@@ -136,6 +136,12 @@ func (m *Manager) checkRegistered(ctx context.Context, scopes, lost []reservatio
 	return resumed, nil
 }
 
+// preventsChange reports whether a failed read keeps a bucket from taking the state. Damaged numbers never keep a sale
+// from being stopped, because their recount needs that pause.
+func preventsChange(s redisstore.Snapshot, target lua.State) bool {
+	return s.Err != nil && (s.State == stateLost || target == lua.StateActive)
+}
+
 // movable groups the scopes to write by the state that Redis is expected to have, or says
 // which of them cannot go there.
 func movable(scopes []reservation.Scope, snapshots []redisstore.Snapshot, target lua.State, origin pgstore.PauseOrigin) (map[lua.State][]reservation.Scope, error) {
@@ -143,7 +149,7 @@ func movable(scopes []reservation.Scope, snapshots []redisstore.Snapshot, target
 	var errs []error
 	for i, s := range snapshots {
 		switch {
-		case s.Err != nil:
+		case preventsChange(s, target):
 			errs = append(errs, s.Err)
 		case s.State == stateLost && target == lua.StatePaused && origin != pgstore.PauseOfRoll:
 			byState[stateLost] = append(byState[stateLost], scopes[i])

@@ -143,10 +143,15 @@ func missingOf(key string, fields []string, values []any) []string {
 			missing = append(missing, key+"."+fields[i])
 		}
 	}
-	if len(missing) == len(fields) {
+
+	switch {
+	case len(missing) == len(fields):
 		return []string{key}
+	case key == "stock": // Stocks reports it as malformed
+		return nil
+	default:
+		return missing
 	}
-	return missing
 }
 
 // KeySizes measures the keys of the scopes that can grow big: the shards of

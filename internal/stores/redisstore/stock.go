@@ -112,8 +112,14 @@ func wrongKey(stock, pending, expiry error) string {
 	return ""
 }
 
-// parseStock parses the stock's fields, negative ones too, and describes the first that is not a number.
+// parseStock parses the stock's fields, negative ones too, and describes the first that is missing or not a number.
 func parseStock(stock *stockcount.Stock, values []any) (malformed string) {
+	counters := values[:3] // released_total comes with the first release
+	lost := !slices.ContainsFunc(counters, func(value any) bool { return value != nil })
+	if missing := slices.Index(counters, nil); missing >= 0 && !lost {
+		return fmt.Sprintf("stock.%s is missing", stockFields[missing])
+	}
+
 	into := []*int64{&stock.Initial, &stock.Available, &stock.Reserved, &stock.ReleasedTotal}
 	for i, value := range values {
 		text, there := value.(string)
@@ -121,12 +127,14 @@ func parseStock(stock *stockcount.Stock, values []any) (malformed string) {
 			*into[i] = stockcount.Missing
 			continue
 		}
+
 		n, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || n >= reservation.MaxNumber || n <= -reservation.MaxNumber {
 			return fmt.Sprintf("stock.%s is %.40q, not a number below 2^53", stockFields[i], text)
 		}
 		*into[i] = n
 	}
+
 	*stock = withReleased(*stock)
 	return ""
 }
@@ -151,6 +159,33 @@ func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Sna
 	for page := range slices.Chunk(scopes, scopesAtOnce) {
 		snapshots = append(snapshots, s.snapshotPage(ctx, page)...)
 	}
+	return snapshots
+}
+
+// SnapshotsWithStates is [Store.Snapshots], but a scope with damaged numbers has its State beside its error, unless
+// that is unreadable too. Stopping a sale needs nothing else.
+func (s *Store) SnapshotsWithStates(ctx context.Context, scopes []reservation.Scope) []Snapshot {
+	snapshots := s.Snapshots(ctx, scopes)
+
+	ctx, cancel := s.bound(ctx)
+	defer cancel()
+
+	pipe := s.reading.Pipeline()
+	states := map[int]*redis.SliceCmd{}
+	for i, snapshot := range snapshots {
+		if errors.Is(snapshot.Err, lua.ErrWrongData) {
+			states[i] = pipe.HMGet(ctx, s.keys.Meta(scopes[i]), "state")
+		}
+	}
+	s.exec(ctx, pipe)
+
+	for i, state := range states {
+		if state.Err() == nil {
+			text, _ := state.Val()[0].(string)
+			snapshots[i].State = lua.State(text)
+		}
+	}
+
 	return snapshots
 }
 

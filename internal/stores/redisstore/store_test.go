@@ -274,8 +274,8 @@ func TestConfigured(t *testing.T) {
 		if snapshots[0].Err != nil || !snapshots[0].Configured() {
 			t.Errorf("a complete scope: %+v", snapshots[0])
 		}
-		if snapshots[1].Err != nil || snapshots[1].Configured() {
-			t.Errorf("a missing number reads as one: %+v", snapshots[1])
+		if lua.Classify(snapshots[1].Err) != lua.ClassData {
+			t.Errorf("a missing number: %v, want wrong data", snapshots[1].Err)
 		}
 		if lua.Classify(snapshots[2].Err) != lua.ClassData {
 			t.Errorf("a corrupt number: %v, want wrong data", snapshots[2].Err)

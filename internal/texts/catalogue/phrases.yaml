@@ -1963,6 +1963,9 @@ pause.lost:
 resume.lifts:
   en: 'SKU {sku} goes on sale again. {why}'
   zh: SKU {sku} 将恢复售卖。{why}
+left_out.damaged:
+  en: Its counters in Redis are damaged, so it cannot sell. Run `reconciler reconcile {flags}`, and approve the recount that its task proposes.
+  zh: 它在 Redis 中的计数已损坏，无法售卖。请执行 `reconciler reconcile {flags}`，再批准相应任务提出的重新盘点。
 left_out.unread:
   en: 'It cannot be read, and may be unchanged. Try again once Redis is reachable: {error}'
   zh: 无法读取，状态可能未改变。请在 Redis 恢复响应后重试：{error}
