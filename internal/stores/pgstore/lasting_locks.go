@@ -75,6 +75,7 @@ var sessionsSQL = usedSQL + `,
 	FROM sessions AS s LEFT JOIN pg_stat_activity AS a USING (pid)`
 
 // StandbyMissing applies [servicehealth.StandbyMissing]. A replica that is seen to catch up, or to be a backup, confirms no commit.
+// Neither does the WAL stream beside a backup, which flushes only whole segments. Most logins see just its name.
 func (s *Store) StandbyMissing(ctx context.Context) (bool, error) {
 	var (
 		setting   string
@@ -84,7 +85,8 @@ func (s *Store) StandbyMissing(ctx context.Context) (bool, error) {
 	err := s.pool.QueryRow(ctx, `
 		SELECT CASE WHEN pg_is_in_recovery() THEN '' ELSE current_setting('synchronous_standby_names') END,
 		       ARRAY(SELECT coalesce(application_name, '') FROM pg_stat_replication
-		             WHERE state IS NULL OR (state IN ('streaming', 'stopping') AND flush_lsn IS NOT NULL))`).Scan(&setting, &connected)
+		             WHERE (state IS NULL OR (state IN ('streaming', 'stopping') AND flush_lsn IS NOT NULL))
+		               AND application_name <> ALL ('pg_basebackup'::text || ARRAY(SELECT application_name FROM pg_stat_replication WHERE state = 'backup')))`).Scan(&setting, &connected)
 
 	return servicehealth.StandbyMissing(setting, connected), failed("look for the synchronous standbys", err)
 }

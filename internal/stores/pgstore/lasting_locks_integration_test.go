@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 )
@@ -141,6 +142,14 @@ func TestAnotherReplicaDoesNotHideAMissingStandby(t *testing.T) {
 		for _, sql := range []string{`ALTER SYSTEM RESET synchronous_standby_names`, `SELECT pg_reload_conf()`} {
 			_, _ = admin.Exec(context.WithoutCancel(t.Context()), sql)
 		}
+	})
+	awaitMissing(true)
+
+	connectReplica("pg_basebackup")
+	exec(t, admin, `ALTER SYSTEM SET synchronous_standby_names = 'ANY 2 (*)'`)
+	exec(t, admin, `SELECT pg_reload_conf()`)
+	stacktest.Await(t, "the new setting is in force", func() bool {
+		return saletest.Value[string](t, store.Pool(), `SHOW synchronous_standby_names`) == "ANY 2 (*)"
 	})
 	awaitMissing(true)
 
