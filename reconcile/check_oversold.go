@@ -81,3 +81,14 @@ func coveredExcessOf(chain ledger.Chain) *coveredExcess {
 
 	return &coveredExcess{quota: chain.Stock(), orders: -chain.Room(), paidAfterRolls: chain.PaidAfterRolls()}
 }
+
+// affected is how many things a finding adds to its task's count: for an oversold version, the orders beyond its units.
+func (f *Finding) affected() int {
+	active, _ := f.Evidence.Postgres["active"].(int64)
+	units, _ := f.Evidence.Postgres["allocated"].(int64)
+	if f.Check != CheckOversold || active <= units {
+		return 1
+	}
+
+	return int(active - units)
+}

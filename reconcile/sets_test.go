@@ -556,3 +556,16 @@ func wantFindings(t *testing.T, r *reconcile.Report, check reconcile.Check, subj
 		t.Errorf("verdict %s, want %s; incomplete %+v", r.Verdict, verdict, r.Incomplete)
 	}
 }
+
+func TestTheTaskOfAnOversoldVersionCountsTheExcessOrders(t *testing.T) {
+	t.Parallel()
+	s := one(t, 1)
+	settled(t, s)
+	s.shrink(20, 0, 20)
+
+	report := s.run(s.options())
+	tasks := slices.DeleteFunc(report.Tasks(nil), func(task reservation.TaskReport) bool { return task.Kind != reconcile.CheckOversold })
+	if len(tasks) != 1 || tasks[0].Count != 10 {
+		t.Errorf("30 orders of 20 units open %+v", tasks)
+	}
+}

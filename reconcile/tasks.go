@@ -30,7 +30,7 @@ func (r *Report) Tasks(overdue func(id string) bool) []reservation.TaskReport {
 			tasks[at] = &reservation.TaskReport{Kind: at.kind, Scope: at.scope, Cause: at.cause}
 		}
 		t := tasks[at]
-		t.Count++
+		t.Count += f.affected()
 		if len(t.Sample) < stockcount.TaskSample && f.Subject != at.scope {
 			t.Sample = append(t.Sample, f.Subject)
 		}
