@@ -84,6 +84,16 @@ func (a About) Including(other About) About {
 
 // Kind explains a kind of task or finding. A kind from a newer release gets a cautious general entry.
 func Kind(kind string, about About) Entry {
+	e := Outline(kind, about)
+	if _, known := kinds()[kind]; known {
+		e.Steps = newCoverage(kind, about).steps(e.Steps)
+	}
+
+	return e
+}
+
+// Outline is [Kind] with the placeholders left in its steps. Filling those is too slow to do for thousands of tasks.
+func Outline(kind string, about About) Entry {
 	e, known := kinds()[kind]
 	if !known {
 		return Entry{
@@ -117,7 +127,6 @@ func Kind(kind string, about About) Entry {
 		e.Steps, e.PauseStep = []Text{Say("past.step", "task", "{task}")}, 0
 	}
 	e.NamesTask = slices.ContainsFunc(e.Steps, func(step Text) bool { return strings.Contains(step.EN, "{task}") })
-	e.Steps = newCoverage(kind, about).steps(e.Steps)
 	return e
 }
 

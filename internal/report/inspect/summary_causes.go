@@ -23,8 +23,9 @@ import (
 
 // Problem is one thing that needs an operator: a cause, or a symptom that no known cause explains.
 type Problem struct {
-	Title, Step   texts.Text
-	Path, Command string // as in [Line]
+	Title         texts.Text
+	Step          texts.Text // a task has it only in [StatusSummary.Chores]
+	Path, Command string     // as in [Line]
 
 	rank        rank
 	notifies    urgency
@@ -67,12 +68,13 @@ func (h StatusSummary) Chores() (chores []Problem) {
 			chores[at].advice.include(p.advice)
 			continue
 		}
-		first[key], chores = len(chores), append(chores, p)
+		first[key] = len(chores)
+		chores = append(chores, p.withStep())
 	}
 	for at, n := range more {
 		p := &chores[at]
-		if a := p.advice; a.kind != "" {
-			p.Step = ofKind(a.kind, a.about, a.paused).Step
+		if p.advice.kind != "" {
+			p.Step = p.advice.step()
 		}
 		if p.Title = texts.Say("problem.more_alike", "first", p.Title, "n", n); p.task != 0 {
 			p.Path = "/tasks/group?" + url.Values{"kind": {p.kind}, "cause": {p.cause}}.Encode()
@@ -162,7 +164,7 @@ func (f *facts) causes(s sales) *problems {
 			all.add(live)
 		case live.suspension:
 			blameSuspension(task)
-			task.Step = texts.Sentences(task.Step, texts.Say("problem.suspended_task", "task", task.task))
+			task.Step = texts.Sentences(task.withStep().Step, texts.Say("problem.suspended_task", "task", task.task))
 		case live.stops || live.isPause():
 			task.stops, task.rank, task.notifies = true, rankGrave, atOnce
 			task.pausedFor = live.kind == kindPaused || live.kind == kindPausedByOperator
@@ -362,10 +364,38 @@ func (c *catalogued) include(other catalogued) {
 	}
 }
 
-// ofKind takes a problem from the catalogue. It skips a first step that would pause an already paused sale.
+// step skips a first step that would pause an already paused sale.
+func (c *catalogued) step() texts.Text {
+	steps := texts.Kind(c.kind, c.about).Steps
+
+	switch {
+	case !c.paused:
+		return steps[0]
+	case c.about.Task != "" && len(steps) > 1:
+		return steps[1]
+	default:
+		return texts.Say("problem.found_step") // which opens the task
+	}
+}
+
+// withStep writes the catalogue's step, if the problem has none yet.
+func (p Problem) withStep() Problem {
+	if p.Step.IsZero() && p.advice.kind != "" {
+		p.Step = p.advice.step()
+	}
+
+	return p
+}
+
+// ofKind takes a problem from the catalogue.
 func ofKind(id string, about texts.About, paused bool) Problem {
-	e := texts.Kind(id, about)
-	p := Problem{Title: e.Title, Step: e.Steps[0], rank: rankOf(e.Risk), notifies: atOnce, kind: id, cause: about.Cause, scope: about.Scope, risk: e.Risk, needsPause: e.PauseStep > 0}
+	return outlineOfKind(id, about, paused).withStep()
+}
+
+// outlineOfKind is [ofKind] without the step. One loss can open thousands of tasks, of which [StatusSummary.Chores] shows one step.
+func outlineOfKind(id string, about texts.About, paused bool) Problem {
+	e := texts.Outline(id, about)
+	p := Problem{Title: e.Title, rank: rankOf(e.Risk), notifies: atOnce, kind: id, cause: about.Cause, scope: about.Scope, risk: e.Risk, needsPause: e.PauseStep > 0}
 	p.advice = catalogued{id, about, paused && e.PauseStep == 1}
 	switch traits := taskkind.OfTask(id, about.Cause); {
 	case traits.Halts():
@@ -375,12 +405,6 @@ func ofKind(id string, about texts.About, paused bool) Problem {
 	case traits.Precedence == taskkind.BeforeRepairs:
 		p.rank = rankDaemon
 	}
-	if paused && e.PauseStep == 1 {
-		p.Step = texts.Say("problem.found_step") // which opens the task
-		if about.Task != "" && len(e.Steps) > 1 {
-			p.Step = e.Steps[1]
-		}
-	}
 	return p
 }
 
@@ -389,7 +413,9 @@ func ofKind(id string, about texts.About, paused bool) Problem {
 func (f *facts) openTasks() (all []Problem) {
 	paused, blocked := map[string]bool{}, false
 	phases := f.phases()
+	places := map[reservation.VersionID][]int{}
 	for i, s := range f.Scopes {
+		places[s.Scope.VersionID()] = append(places[s.Scope.VersionID()], i)
 		if string(f.Snapshots[i].State) == reservation.ScopePaused {
 			paused[s.Scope.Tag()] = true
 		}
@@ -399,7 +425,7 @@ func (f *facts) openTasks() (all []Problem) {
 			continue
 		}
 		about := t.About()
-		p := ofKind(t.Kind, about, paused[t.Scope])
+		p := outlineOfKind(t.Kind, about, paused[t.Scope])
 		p.Path, p.Command, p.task, p.count = "/tasks/"+about.Task, "reconciler task show "+about.Task, t.ID, max(t.Count, 1)
 		if scope, err := reservation.ParseTag(t.Scope); err == nil {
 			p.version = scope.VersionID()
@@ -408,7 +434,7 @@ func (f *facts) openTasks() (all []Problem) {
 		}
 		f.fitToEndedHalt(&p)
 		if taskkind.Of(t.Kind).AboutVersion {
-			p.risk = f.riskOfAllocation(p.version)
+			p.risk = f.riskOfAllocation(places[p.version])
 		}
 		if p.routine = t.Routine; !t.Notifies() {
 			p.rank, p.notifies = rankRest, silent

@@ -11,12 +11,11 @@ import (
 // that by kind and cause. These are the cases that depend on the sale's state.
 
 // riskOfAllocation judges buckets that do not add up to their version's total. Only a surplus can be oversold.
-func (f *facts) riskOfAllocation(id reservation.VersionID) taskkind.Risk {
+// places are those of the buckets in Scopes.
+func (f *facts) riskOfAllocation(places []int) taskkind.Risk {
 	var surplus, buckets int64
-	for i, s := range f.Scopes {
-		if s.Scope.VersionID() != id {
-			continue
-		}
+	for _, i := range places {
+		s := f.Scopes[i]
 		b := f.Snapshots[i]
 		if b.Err != nil || !b.Configured() {
 			return taskkind.Oversell // a surplus cannot be ruled out

@@ -31,7 +31,7 @@ func (t SaleTask) Level() string {
 func (f *facts) worstTasks() map[reservation.VersionID]*SaleTask {
 	worst := map[reservation.VersionID]*SaleTask{}
 	for _, t := range inTurn(f.tasks) {
-		entry := texts.Kind(t.Kind, t.About())
+		entry := texts.Outline(t.Kind, t.About())
 		if entry.Risk == taskkind.NoRisk || !t.Notifies() {
 			continue
 		}
@@ -75,7 +75,7 @@ func fitToPhase(p *Problem, version phase) {
 		p.rank = max(p.rank, rankTask) // after the new version's task
 	case version.upcoming && p.cause == reconcile.CauseNoStockRow:
 		p.risk = taskkind.NoRisk
-		p.Step = texts.Sentences(sentence(p.Title), p.Step) // the line about risks does not name the SKU then
+		p.Step = texts.Sentences(sentence(p.Title), p.withStep().Step) // the line about risks does not name the SKU then
 		p.advice.kind = ""
 	}
 }
