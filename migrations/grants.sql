@@ -19,6 +19,7 @@ GRANT EXECUTE ON ROUTINE seckill.fence_reservations(text[],text,text[]) TO secki
 GRANT EXECUTE ON ROUTINE seckill.fence_triggers(seckill.order_table) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.fence_warnings() TO seckill_daemon, seckill_installer, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.fenced_from_above(oid) TO seckill_installer;
+GRANT EXECUTE ON ROUTINE seckill.forget_refused_buyers(text[]) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.has_earlier_triggers(regclass) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.index_covers_orders(oid,text[]) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.install_order_fence(regclass,name,name,jsonb) TO seckill_installer;

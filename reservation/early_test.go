@@ -9,7 +9,8 @@ import (
 
 func TestDecideEarly(t *testing.T) {
 	type input = reservation.Input
-	const sentMS, expiresMS = 1_000_000, 1_900_000
+	const sentMS = 1_000_000
+	expiresMS = 1_900_000
 	orders := func(state reservation.OrderState) func(*input) { return func(in *input) { in.Orders.State = state } }
 	message := func(state reservation.MessageState) func(*input) {
 		return func(in *input) { in.Messages.State = state }
@@ -29,7 +30,8 @@ func TestDecideEarly(t *testing.T) {
 		"contradictory":  {"", orders(reservation.OrderContradictory)},
 		"consumed":       {reservation.VerbResend, message(reservation.MessageConsumed)},
 		"dead": {"", func(in *input) {
-			in.Messages.State, in.Policy.DeadLetter = reservation.MessageDead, reservation.DeadLetterRelease
+			in.Messages.State = reservation.MessageDead
+			in.Policy.DeadLetter = reservation.DeadLetterRelease
 		}},
 		"pending": {"", message(reservation.MessagePending)},
 		"unknown": {"", message(reservation.MessageUnknown)},
@@ -48,10 +50,13 @@ func TestDecideEarly(t *testing.T) {
 		"sent by the scanner":   {reservation.VerbResend, func(in *input) { in.Member.Reservation.SendCount, in.Member.Reservation.LastSentAtMS = 1, sentMS-5 }},
 		"sent early before":     {"", func(in *input) { in.Member.Reservation.SendCount, in.Member.Reservation.LastSentAtMS = 1, sentMS+5 }},
 		"no broker took that": {reservation.VerbResend, func(in *input) {
-			in.Member.Reservation.SendCount, in.Member.Reservation.LastSentAtMS, in.EarlySendBlocked = 1, sentMS+5, true
+			in.Member.Reservation.SendCount = 1
+			in.Member.Reservation.LastSentAtMS = sentMS+5
+			in.EarlySendBlocked = true
 		}},
 		"the fencer has a task": {"", func(in *input) {
-			in.Orders.State, in.Orders.Cause = reservation.OrderExists, reservation.CauseOrderWithoutClaim
+			in.Orders.State = reservation.OrderExists
+			in.Orders.Cause = reservation.CauseOrderWithoutClaim
 		}},
 	} {
 		in := input{

@@ -100,6 +100,7 @@ evidence. The user id is not printed.`,
 			for _, s := range v.Stories {
 				sheet.Line(texts.Say("labelled", "label", strings.TrimSpace(s.Scope+" "+s.ReservationID), "text", s.Story))
 			}
+			sheet.Line(f.Omission())
 			sheet.Line(texts.Sentences(v.Unknown...))
 			p := newPage(texts.Label("user").In(sheet.Language) + " " + v.UserIDHash)
 			for _, m := range v.UserKeys {
@@ -244,7 +245,11 @@ func explain(v apitypes.Explanation) *page {
 	p := newPage(v.ReservationID)
 	p.say("", "what happened", v.Story)
 	p.say("next", "the daemon", v.Next.Does)
-	p.say("next", "why", v.Next.Why)
+	why := v.Next.Why
+	if v.Decision != nil {
+		why = texts.Say("next.row", "why", why, "row", v.Decision.Row)
+	}
+	p.say("next", "why", why)
 	p.say("next", "when", v.Next.When)
 	p.addTime("next", "not before", v.Next.At)
 	for _, what := range v.Next.HeldBack {

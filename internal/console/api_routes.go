@@ -77,7 +77,11 @@ func (c *Console) readingRoutes() []route {
 				optional("max", "Propose for at most so many reservations: 100 by default, and up to 5000."),
 			},
 		},
-		{id: "listReports", pattern: "GET /api/v1/reports", summary: "List recent reconciliations, as `reconciler report list`", serve: c.apiReports, answer: runList{}},
+		{
+			id: "listReports", pattern: "GET /api/v1/reports", summary: "List recent reconciliations, as `reconciler report list`",
+			serve: c.apiReports, answer: runList{},
+			query: []field{optional("before", "List only those that began before the run with this id."), optional("verdict", "List only this verdict.", "consistent", "drift", "incomplete")},
+		},
 		{id: "getReport", pattern: "GET /api/v1/reports/{id}", summary: "Get a reconciliation report", serve: c.apiReport, answer: reconcile.Report{}},
 		{
 			id: "getAccount", pattern: "GET /api/v1/accounts/{activity}", summary: "A sale report, as `reconciler report sale`",

@@ -1,7 +1,9 @@
 package console
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/report/figures"
@@ -30,9 +32,9 @@ const (
 	maxRecountedUnits      = 10_000
 )
 
-// recountUndecided updates the counts of activities with undecided reservations. Those may have orders that Redis does
-// not show, as in observe mode.
-func (c *Console) recountUndecided(ctx context.Context, from inspect.Sources, orders orderCounts) {
+// recount updates the counts of activities whose orders change without a trace in Redis: by cancellations while they are on
+// sale, and by orders that are not marked, as in observe mode.
+func (c *Console) recount(ctx context.Context, from inspect.Sources, orders orderCounts) {
 	ctx, cancel := context.WithTimeout(ctx, c.Patience/3) // the page is useful without it
 	defer cancel()
 
@@ -51,27 +53,49 @@ func (c *Console) recountUndecided(ctx context.Context, from inspect.Sources, or
 	}
 }
 
+// activitiesToRecount prefers those with undecided reservations.
 func activitiesToRecount(from inspect.Sources) (chosen [][]pgstore.RegisteredScope) {
 	reserved := map[string]int64{}
 	undecided := map[string]int64{}
+	onSale := map[string]bool{}
 
 	for i, live := range from.Snapshots {
-		id := from.Scopes[i].Scope.ActivityID
+		bucket := from.Scopes[i]
+		id := bucket.Scope.ActivityID
 		reserved[id] += live.Reserved
 		undecided[id] += live.Expiry
+		onSale[id] = onSale[id] || (live.Reserved > 0 && bucket.State != reservation.ScopeClosed && time.Now().Before(bucket.EndsAt))
 	}
+
+	activities := pgstore.SplitScopes(from.Scopes, func(s reservation.Scope) string { return s.ActivityID })
+	slices.SortStableFunc(activities, func(a, b []pgstore.RegisteredScope) int {
+		return cmp.Compare(undecided[b[0].Scope.ActivityID], undecided[a[0].Scope.ActivityID])
+	})
 
 	var units int64
 
-	for _, scopes := range pgstore.SplitScopes(from.Scopes, func(s reservation.Scope) string { return s.ActivityID }) {
+	for _, scopes := range activities {
 		id := scopes[0].Scope.ActivityID
-		if undecided[id] > 0 && units+reserved[id] <= maxRecountedUnits && len(chosen) < maxRecountedActivities {
+		if (undecided[id] > 0 || onSale[id]) && units+reserved[id] <= maxRecountedUnits && len(chosen) < maxRecountedActivities {
 			units += reserved[id]
 			chosen = append(chosen, scopes)
 		}
 	}
 
 	return chosen
+}
+
+// countOrders counts the orders of one SKU's versions. Without a count, a page says that its numbers are Redis's.
+func (c *Console) countOrders(ctx context.Context, scopes []pgstore.RegisteredScope) orderCounts {
+	ctx, cancel := c.withPatience(ctx)
+	defer cancel()
+
+	orders, err := c.timelines.Orders(ctx, c.Daemon.SaleReports().Postgres, c.Daemon.Redis, scopes)
+	if err != nil {
+		c.Log.DebugContext(ctx, "the orders could not be counted", "activity", scopes[0].Scope.ActivityID, "error", err)
+	}
+
+	return orders
 }
 
 // addFigures gives each row its figures.

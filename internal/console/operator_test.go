@@ -111,7 +111,7 @@ func TestWhatTheOtherServiceKnowsIsShown(t *testing.T) {
 	s.reserveFor("u1", time.Hour)
 	s.ask(s.spec.Scopes()[0], "dead_letter", "dead_letter")
 	v := s.browser(readToken)
-	reads(t, v.page("/"), "not reconciled Order messages are in the dead-letter queue 199 1 1", "What reservations are waiting for", "!no response")
+	reads(t, v.page("/"), "not reconciled Order messages are in the dead-letter queue 0 199 1 1", "What reservations are waiting for", "!no response")
 	cut(wires.postgres)
 	reads(t, v.page("/"), "PostgreSQL cannot be read", "199 1 1", "PostgreSQL: no response", "!Redis: no response")
 	reads(t, v.page(s.versionPath()), "PostgreSQL cannot be read", "Available 199")

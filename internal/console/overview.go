@@ -100,7 +100,7 @@ func (c *Console) overview(w http.ResponseWriter, r *http.Request) error {
 	if data.Outage == nil {
 		last = data.Known.Compared
 		orders = c.reconciledOrders(r.Context(), from.Scopes, last)
-		c.recountUndecided(r.Context(), from, orders)
+		c.recount(r.Context(), from, orders)
 		scopes := withUndecided(from)
 		asked.Go(func() { data.Known.Incidents = c.recentIncidents(r, from.Scopes) })
 		asked.Go(func() {

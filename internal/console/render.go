@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -139,3 +140,6 @@ func (c *Console) takeDone(w http.ResponseWriter, r *http.Request, s translator)
 }
 
 const doneCookie = "reconciler_done"
+
+// Approves reports whether an approval would be carried out. Observe mode refuses them.
+func (p page) Approves() bool { return p.Changes && p.Mode.Mode() == config.ModeAct }

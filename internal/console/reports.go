@@ -67,17 +67,48 @@ func (c compared) verdict(v *versionRow) reconcile.Verdict {
 
 const listedRuns = 100
 
+// listRuns reads a page of the runs. before names the last run of the previous page, and verdict the only one to list.
+func (c *Console) listRuns(r *http.Request) ([]pgstore.StoredRun, error) {
+	query := r.URL.Query()
+	filter := pgstore.RunFilter{Limit: listedRuns}
+
+	if verdict := reconcile.Verdict(query.Get("verdict")); verdict != "" {
+		if !slices.Contains(verdicts, verdict) {
+			return nil, failedWith(http.StatusBadRequest, "verdict: %q is none of drift, incomplete and consistent", verdict)
+		}
+		filter.Verdicts = []reconcile.Verdict{verdict}
+	}
+
+	if id := query.Get("before"); id != "" {
+		last, err := c.Daemon.Postgres.Runs.Get(r.Context(), id)
+		if err != nil {
+			return nil, err
+		}
+		filter.Before = &last
+	}
+
+	return c.Daemon.Postgres.Runs.List(r.Context(), filter)
+}
+
 func (c *Console) reports(w http.ResponseWriter, r *http.Request) error {
-	rows, err := c.Daemon.Postgres.Runs.List(r.Context(), pgstore.RunFilter{Limit: listedRuns})
+	rows, err := c.listRuns(r)
 	if err != nil {
 		return err
 	}
-	c.render(w, r, http.StatusOK, "reports", map[string]any{"Runs": rows, "Limit": listedRuns})
+
+	query := r.URL.Query()
+	data := map[string]any{"Runs": rows, "Verdicts": verdicts, "Verdict": reconcile.Verdict(query.Get("verdict"))}
+	if len(rows) == listedRuns {
+		query.Set("before", rows[listedRuns-1].ID)
+		data["Older"] = withQuery("/reports", query)
+	}
+
+	c.render(w, r, http.StatusOK, "reports", data)
 	return nil
 }
 
 func (c *Console) apiReports(w http.ResponseWriter, r *http.Request) error {
-	stored, err := c.Daemon.Postgres.Runs.List(r.Context(), pgstore.RunFilter{Limit: listedRuns})
+	stored, err := c.listRuns(r)
 	if err != nil {
 		return err
 	}

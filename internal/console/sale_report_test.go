@@ -54,7 +54,7 @@ func TestSaleReportAndCustomerService(t *testing.T) {
 	if _, body := changer.submit(page, "/account/released", export); !strings.Contains(body, user) {
 		t.Errorf("the export:\n%s", body)
 	}
-	const lost = "it is unknown who got no order"
+	const lost = "It is unknown who got no order"
 	reads(t, changer.page(page), "!"+lost)
 	s.exec(`INSERT INTO seckill.audit_log (actor, action, scope) VALUES ('ann', 'rebuild_started', $1)`, scope.Tag())
 	reads(t, changer.page(page), lost)

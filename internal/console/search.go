@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -35,6 +36,7 @@ type search struct {
 	Earlier       []apitypes.Story // a user's reservations beyond those
 	Unread        []unread
 	Unknown       []texts.Text // why a buyer's reservations may be in no record
+	Omitted       texts.Text   // how many of a buyer's reservations are not shown
 	OfUser        bool         // so the page must not repeat the id
 	NoSuchUser    bool
 	BuyersSkipped bool // searching them took too long
@@ -62,17 +64,36 @@ var finders = map[string][]finder{
 // maxSearchBytes leaves room for a scope's tag.
 const maxSearchBytes = 400
 
-// searchByLink shows the reservation or request that the address names.
+// searchByLink shows the search, reservation or request that the address names.
 func (c *Console) searchByLink(w http.ResponseWriter, r *http.Request) error {
+	var typed typedSearch
+	if c.Auth.Unseal(r.Context(), r.URL.Query().Get("search"), &typed) {
+		return c.search(w, r, typed.Kind, typed.ID)
+	}
 	if id := r.URL.Query().Get("request"); id != "" {
 		return c.search(w, r, "request", id)
 	}
 	return c.search(w, r, "reservation", r.URL.Query().Get("id"))
 }
 
-// searchByForm is a POST, so that user ids stay out of the addresses that browsers and proxies keep.
+// typedSearch is what the search form has sent.
+type typedSearch struct{ Kind, ID string }
+
+// searchByForm is a POST, so that user ids stay out of the addresses that browsers and proxies keep. It redirects to an
+// address with the encrypted search, to which Back can return.
 func (c *Console) searchByForm(w http.ResponseWriter, r *http.Request) error {
-	return c.search(w, r, r.PostFormValue("kind"), r.PostFormValue("id"))
+	typed := typedSearch{Kind: r.PostFormValue("kind"), ID: r.PostFormValue("id")}
+	if len(typed.ID) > maxSearchBytes || finders[typed.Kind] == nil {
+		return c.search(w, r, typed.Kind, typed.ID) // which says what is wrong
+	}
+
+	sealed, err := c.Auth.Seal(r.Context(), typed)
+	if err != nil {
+		return err
+	}
+
+	http.Redirect(w, r, withQuery("/reservations", url.Values{"search": {sealed}}), http.StatusSeeOther)
+	return nil
 }
 
 func (c *Console) search(w http.ResponseWriter, r *http.Request, kind, id string) error {
@@ -256,6 +277,7 @@ func (c *Console) findUser(ctx context.Context, s *search) error {
 	s.failed(v.Unread...)
 
 	s.Unknown = f.Unknown
+	s.Omitted = f.Omission()
 	s.OfUser = len(v.Reservations) > 0
 	s.NoSuchUser = errors.Is(err, pgstore.ErrNotFound) && len(f.Unknown) == 0
 	if s.OfUser {

@@ -36,7 +36,8 @@ func TestAGBKListNeedsItsEncoding(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, asOperator(t))
 	const sheet = "SKU,Stock,\xc3\xeb\xc9\xb1\xbf\xe2\xb4\xe6\r\na,5000,70\r\n" // 秒杀库存
-	v, api := s.browser(changeToken), s.program(changeToken)
+	v := s.browser(changeToken)
+	api := s.program(changeToken)
 
 	status, page := v.upload(newSale(s, "", "7"), sheet)
 	reads(t, page, "not encoded in UTF-8", "select GBK")

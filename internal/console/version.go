@@ -59,7 +59,14 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		scopes, data.KnownAt, data.Outage = c.Daemon.Monitor.LiveScopes(listing)
 	}
-	rows, summary := c.readChosen(r.Context(), only(scopes, func(s pgstore.RegisteredScope) bool { return sku.Matches(s.Scope) }), id.Selection(), nil, data.Outage)
+	scopes = only(scopes, func(s pgstore.RegisteredScope) bool { return sku.Matches(s.Scope) })
+
+	var orders orderCounts
+	if data.Outage == nil && len(scopes) > 0 {
+		orders = c.countOrders(r.Context(), scopes)
+	}
+
+	rows, summary := c.readChosen(r.Context(), scopes, id.Selection(), orders, data.Outage)
 	data.StatusSummary = summary
 	i := slices.IndexFunc(rows, func(v *versionRow) bool { return v.VersionID == id })
 	if i < 0 {

@@ -80,7 +80,7 @@ func (p Policy) kinds() []Amount {
 		all = append(all, Amount{Kind: KindReportFiles, Keep: p.Reports})
 	}
 	if p.Buyers > 0 {
-		all = append(all, Amount{Kind: pgstore.PurgeBuyers, Keep: p.Buyers})
+		all = append(all, Amount{Kind: pgstore.PurgeBuyers, Keep: p.Buyers}, Amount{Kind: pgstore.PurgeRefusedBuyers, Keep: p.Buyers})
 	}
 	for i := range all {
 		if all[i].Keep <= 0 {

@@ -59,6 +59,9 @@ type Units struct { //nolint:recvcheck // templates call Total on values
 	// PaidBeyondQuota is the part of Added that no operator has added: late payments took these units from the shop's other
 	// stock. Only a sale report counts them, and shows them as a line of its own.
 	PaidBeyondQuota Count `json:"paid_beyond_quota"`
+	// Archived is the part of Unexplained that is held by orders which the shop has archived or deleted: their claims
+	// prove them, but the order view lacks them. Only a sale report counts them, and shows them as a line of its own.
+	Archived Count `json:"archived"`
 }
 
 // Total is the units that there were to sell. It includes those sold without an order, although Withdrawn has them too.
@@ -74,7 +77,7 @@ func (u *Units) Add(other Units) {
 }
 
 func (u *Units) parts() []*Count {
-	return []*Count{&u.Offered, &u.Added, &u.Withdrawn, &u.Sold, &u.HeldByCancelled, &u.HeldForWaiting, &u.Left, &u.Paid, &u.Unpaid, &u.SoldWithoutOrder, &u.PaidBeyondQuota}
+	return []*Count{&u.Offered, &u.Added, &u.Withdrawn, &u.Sold, &u.HeldByCancelled, &u.HeldForWaiting, &u.Left, &u.Paid, &u.Unpaid, &u.SoldWithoutOrder, &u.PaidBeyondQuota, &u.Archived}
 }
 
 // Buyers is Queued = Ordered + Cancelled + Refused + Released + Waiting + Unexplained. It counts reservations.
@@ -86,6 +89,7 @@ type Buyers struct {
 	Released    Count            `json:"released"`
 	Waiting     Count            `json:"waiting"`
 	Unexplained Count            `json:"unexplained"`
+	Archived    Count            `json:"archived"` // the part of Unexplained whose orders the shop has archived or deleted
 	RefusedBy   map[string]Count `json:"refused_by_reason"`
 	ReleasedBy  map[string]Count `json:"released_by_reason"`
 	TurnedAway  Count            `json:"turned_away"` // requests that Redis refused, not those that a gateway answered itself; counted only on request
@@ -100,7 +104,7 @@ func (b *Buyers) Add(other Buyers) {
 }
 
 func (b *Buyers) parts() []*Count {
-	return []*Count{&b.Ordered, &b.Cancelled, &b.Refused, &b.Released, &b.Waiting, &b.Unexplained, &b.TurnedAway}
+	return []*Count{&b.Ordered, &b.Cancelled, &b.Refused, &b.Released, &b.Waiting, &b.Unexplained, &b.Archived, &b.TurnedAway}
 }
 
 func addEach(to, more []*Count) {

@@ -192,13 +192,7 @@ func (now situation) heldBack(e Explanation, job string) (back []texts.Text) {
 	add(now.mode.Mode() != config.ModeAct, texts.Say("held.mode", "mode", ModeText(now.mode)))
 	add(!now.known, texts.Say("held.postgres"))
 	add(now.known && !now.running, texts.Say("held.no_daemon"))
-	for _, j := range now.paused {
-		by := j.PausedBy
-		if j.PausedReason != "" {
-			by += " (" + j.PausedReason + ")"
-		}
-		add(j.Name == job, texts.Say("held.job", "job", job, "by", by))
-	}
+	back = append(back, now.pauseOf(job)...)
 	add(slices.Contains(now.stale, job), texts.Say("problem.jobs_fail", "jobs", job))
 	add(e.awaitsRelease() && now.notReady, texts.Say("held.fence"))
 	add(e.gate.neverFenced, texts.Say("status.never_fenced", "scope", e.Scope.Tag()))
@@ -206,4 +200,19 @@ func (now situation) heldBack(e Explanation, job string) (back []texts.Text) {
 		back = append(back, texts.Say("status.halted", "why", err))
 	}
 	return back
+}
+
+// pauseOf says who has paused the job. It is nil for one that runs.
+func (now situation) pauseOf(job string) []texts.Text {
+	i := slices.IndexFunc(now.paused, func(j pgstore.Job) bool { return j.Name == job })
+	if i < 0 {
+		return nil
+	}
+
+	by := now.paused[i].PausedBy
+	if reason := now.paused[i].PausedReason; reason != "" {
+		by += " (" + reason + ")"
+	}
+
+	return []texts.Text{texts.Say("held.job", "job", job, "by", by)}
 }

@@ -16,7 +16,7 @@ import (
 // Next is what the daemon does next with a reservation, in words for operators.
 type Next struct {
 	Does     texts.Text   // what
-	Why      texts.Text   // the evidence that it rests on, and the row of the decision table
+	Why      texts.Text   // the evidence that it rests on
 	When     texts.Text   // in words
 	At       time.Time    // the earliest time, on the clock of the scope's node; zero: no time is set
 	HeldBack []texts.Text // what keeps it from happening
@@ -34,7 +34,10 @@ func (now situation) next(e Explanation, c config.Config) Next {
 	n := Next{Does: does(e), Why: why(e)}
 	job, every := firstWorker(e, c)
 	n.When, n.At = when(e, job, every)
-	if a, atMS, earlyEvery, ok := earlyRecovery(e.Input, c); ok {
+
+	a, atMS, earlyEvery, early := earlyRecovery(e.Input, c)
+	earlyPause := now.pauseOf(worker.JobEarlyRecovery)
+	if early && earlyPause == nil {
 		if a.Verb == reservation.VerbResend { // the table still says "wait", and this send is not one of the resends
 			e.Action = a
 			n.Does, n.Why = texts.Say("next.send"), why(e)
@@ -42,8 +45,13 @@ func (now situation) next(e Explanation, c config.Config) Next {
 		e.Input.Member.ExpiryScoreMS = atMS
 		n.When, n.At = when(e, worker.JobEarlyRecovery, earlyEvery)
 	}
+
 	n = now.withTasks(n, e)
 	n.HeldBack = append(n.HeldBack, now.heldBack(e, job)...)
+	if early {
+		n.HeldBack = append(n.HeldBack, earlyPause...)
+	}
+
 	return n
 }
 
@@ -144,7 +152,7 @@ func why(e Explanation) texts.Text {
 	if e.Action.Verb == reservation.VerbWait && e.unanswered() && e.Messages.State == reservation.MessageConsumed {
 		cause = texts.Clauses(cause, texts.Say("next.consumed")) // the table asks about that only at the expiry
 	}
-	return texts.Say("next.why", "row", worker.RowName(e.Action.Row), "cause", texts.Clauses(cause, texts.Mismatches(e.Input.Member, e.Record)))
+	return texts.Clauses(cause, texts.Mismatches(e.Input.Member, e.Record))
 }
 
 // firstWorker is the job that comes to the reservation first.
@@ -183,9 +191,13 @@ func when(e Explanation, job string, every time.Duration) (texts.Text, time.Time
 	return text, time.UnixMilli(at).UTC()
 }
 
-func duration(ms int64) time.Duration {
-	d := time.Duration(ms) * time.Millisecond
-	return d.Round(max(time.Millisecond, d/1000))
+// duration rounds up to whole seconds, and from two minutes on to whole minutes.
+func duration(ms int64) texts.Text {
+	seconds := (ms + 999) / 1000
+	if seconds < 120 {
+		return texts.Say("next.seconds", "n", seconds)
+	}
+	return texts.Say("next.minutes", "n", (seconds+59)/60)
 }
 
 // ModeText says which mode is in force, and why.

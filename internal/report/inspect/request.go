@@ -1,9 +1,11 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -30,6 +32,9 @@ type ResultFinding struct {
 
 // maxExplained bounds one lookup, since each reservation costs a search of RocketMQ.
 const maxExplained = 20
+
+// maxOrders bounds the orders that one lookup lists, the newest first.
+const maxOrders = 1000
 
 // Request finds a request's results in Redis and its orders in PostgreSQL.
 func (i *Inspector) Request(ctx context.Context, requestID string, in In) (RequestFinding, error) {
@@ -63,7 +68,8 @@ func (i *Inspector) lookUp(
 	} else {
 		inRedis(where, homes)
 	}
-	query.Activities, query.Limit = in.activities(), maxExplained
+	query.Activities = in.activities()
+	query.Limit = maxOrders
 	orders, err := i.orders(ctx, query)
 	addUnread(unread, SourcePostgres, err)
 	explained := i.explainAll(ctx, homes, orders, where)
@@ -112,11 +118,43 @@ func (i *Inspector) explainAll(
 			homes[o.ReservationID] = everywhere
 		}
 	}
-	ids := slices.Sorted(maps.Keys(homes))
+	ids := i.mostRelevantFirst(ctx, homes, orders)
 	now := i.situation(ctx)
 	explained := make([]Explanation, 0, len(ids))
 	for _, id := range ids[:min(len(ids), maxExplained)] {
 		explained = append(explained, i.explain(ctx, id, homes[id], now))
 	}
 	return explained
+}
+
+// mostRelevantFirst sorts reservations so that a limit keeps those that a buyer asks about: the undecided, then the newest.
+func (i *Inspector) mostRelevantFirst(ctx context.Context, homes map[string][]candidate, orders []pgstore.FoundOrder) []string {
+	ids := slices.Sorted(maps.Keys(homes))
+
+	times := map[string]time.Time{}
+	for _, o := range orders {
+		times[o.ReservationID] = o.CreatedAt
+	}
+
+	var unordered []reservation.Ref
+	for _, id := range ids {
+		if _, ordered := times[id]; !ordered {
+			unordered = append(unordered, reservation.Ref{Scope: homes[id][0].scope, ID: id})
+		}
+	}
+
+	undecided := map[string]int{}
+	if len(unordered) > 0 {
+		for k, reply := range i.Stores.Redis.Members(ctx, unordered) {
+			id := unordered[k].ID
+			times[id] = time.UnixMilli(reply.Member.Reservation.ReservedAtMS)
+			if !reply.Member.Reservation.Status.Terminal() { // also an unreadable one, whose explanation says so
+				undecided[id] = 1
+			}
+		}
+	}
+
+	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Or(undecided[b]-undecided[a], times[b].Compare(times[a])) })
+
+	return ids
 }

@@ -25,6 +25,25 @@ type UserFinding struct {
 	Unknown      []texts.Text // why some of the user's reservations may be in no record
 }
 
+// Omission says how many of the user's reservations have no story. It is zero if all have one.
+func (f UserFinding) Omission() texts.Text {
+	omitted := map[string]bool{}
+	for _, k := range f.UserKeys {
+		omitted[k.ReservationID] = true
+	}
+	for _, o := range f.Orders {
+		omitted[o.ReservationID] = true
+	}
+	for _, e := range f.Reservations {
+		delete(omitted, e.ID)
+	}
+
+	if len(omitted) == 0 {
+		return texts.Text{}
+	}
+	return texts.Say("buyers.omitted", "n", len(omitted))
+}
+
 // UserKeyFinding is the live reservation that a user has in a scope.
 type UserKeyFinding struct {
 	Scope         reservation.Scope

@@ -136,11 +136,24 @@ func (c *counted) countPurchase(p Purchase, f *found) {
 	case Waiting:
 		c.Buyers.Waiting++
 	default:
-		c.Buyers.Unexplained++
+		c.countUnexplained(p, f.record.Claim)
 		return
 	}
 	if p.HoldsUnit {
 		c.Units.HeldForWaiting++
+	}
+}
+
+// countUnexplained tells an archived or deleted order from one that PostgreSQL has lost: that loses its claim too.
+func (c *counted) countUnexplained(p Purchase, claim *reservation.Claim) {
+	c.Buyers.Unexplained++
+	if !p.OrderGone || claim == nil || claim.Outcome != reservation.OutcomeOrder || claim.OrderID == "" {
+		return
+	}
+
+	c.Buyers.Archived++
+	if p.HoldsUnit {
+		c.Units.Archived++
 	}
 }
 
@@ -217,7 +230,8 @@ func (c *counted) reservations() figures.Count {
 // back, their buyers would have been told "sold out".
 func (c *counted) soldBeyond(units figures.Count) figures.Count {
 	all := c.reservations()
-	if all == figures.Unknown || all-c.Buyers.Ordered != figures.Count(len(c.NotOrdered)) { // release 0.3.0 stored no places
+	hasPlaces := all-c.Buyers.Ordered == figures.Count(len(c.NotOrdered)) // release 0.3.0 stored none
+	if all == figures.Unknown || c.Daemon.Released == figures.Unknown || !hasPlaces {
 		return c.Daemon.SoldAgain
 	}
 	first := min(max(units, 0), all)
@@ -273,9 +287,21 @@ func (c *counted) finish(hasPaid bool) {
 func (c *counted) forgetRedis() {
 	for _, n := range []*figures.Count{
 		&c.Units.HeldByCancelled, &c.Units.HeldForWaiting, &c.Units.Left,
-		&c.Buyers.Refused, &c.Buyers.Released, &c.Buyers.Waiting, &c.Buyers.Unexplained, &c.Buyers.TurnedAway,
-		&c.Daemon.ResentOrdered, &c.Daemon.Released, &c.Daemon.Returned, &c.Daemon.SoldAgain,
+		&c.Buyers.Refused, &c.Buyers.Released, &c.Buyers.Waiting, &c.Buyers.Unexplained,
 	} {
 		*n = figures.Unknown
 	}
+
+	c.Units.Archived = 0
+	c.Buyers.Archived = 0
+	c.forgetHistory()
+}
+
+// forgetHistory marks what a rebuild cannot bring back: it restores where the units are, but not how they got there.
+func (c *counted) forgetHistory() {
+	for _, n := range []*figures.Count{&c.Buyers.TurnedAway, &c.Daemon.ResentOrdered, &c.Daemon.Released, &c.Daemon.Returned, &c.Daemon.SoldAgain} {
+		*n = figures.Unknown
+	}
+
+	c.NotOrdered = nil
 }

@@ -73,6 +73,9 @@ func PurchaseOf(m reservation.Member, record reservation.Record) Purchase {
 func (p *Purchase) takeOrder(o reservation.Order, stamps pgstore.OrderStamps) {
 	var clock figures.OrderClock
 	now := time.Now()
+	if restoredOrMissing(p.ReservedAt, stamps.CreatedAt) {
+		p.ReservedAt = time.Time{}
+	}
 	clock.Check(stamps, p.ReservedAt, cmp.Or(p.ReservedAt, now), now)
 	p.OrderID, p.DecidedAt, p.UserID = o.OrderID, clock.TimeOf(stamps), cmp.Or(p.UserID, o.UserID)
 	switch {

@@ -38,6 +38,14 @@ type Query struct {
 	CompareFor time.Duration
 }
 
+// subject names the sale as a scope's tag does, so that the audit trail's filters find it.
+func (q Query) subject() string {
+	if q.SKUID == "" {
+		return "a:" + q.ActivityID
+	}
+	return "a:" + q.ActivityID + ":s:" + q.SKUID
+}
+
 // ErrNoSale means that the registry has no such activity or SKU.
 var ErrNoSale = fmt.Errorf("no such sale is registered: %w", pgstore.ErrNotFound)
 

@@ -80,7 +80,7 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 	}
 	if err == nil && list.RealIDs {
 		err = r.Postgres.Audit(ctx, pgstore.AuditEntry{
-			Actor: by.Actor, Action: "buyers_exported", Subject: q.ActivityID, Reason: by.Reason, Detail: map[string]any{"sku_id": q.SKUID, "buyers": len(list.Buyers)},
+			Actor: by.Actor, Action: "buyers_exported", Subject: q.subject(), Reason: by.Reason, Detail: map[string]any{"sku_id": q.SKUID, "buyers": len(list.Buyers)},
 		})
 	}
 	if err != nil {

@@ -89,10 +89,25 @@ func TestARemainderIsNeverSpread(t *testing.T) {
 	s.sql(`DELETE FROM shop.orders WHERE user_id = 'bob'`)
 	s.must(s.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(s.scope), "available", -2).Err())
 	got := s.report()
-	same(t, "the units", figures.Units{Offered: 10, Sold: 1, Left: 6, Unexplained: 3, Paid: 1}, got.Total.Units)
+	same(t, "the units", figures.Units{Offered: 10, Sold: 1, Left: 6, Unexplained: 3, Archived: 1, Paid: 1}, got.Total.Units)
 	if b := got.Total.Buyers; b.Queued != 2 || b.Unexplained != 1 || got.Verdict != reconcile.VerdictDrift {
 		t.Errorf("%s: %+v", got.Verdict, b)
 	}
+}
+
+func TestArchivedOrdersAreNamedAndLostOnesAreNot(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 10)
+	for _, user := range []string{"ann", "bob", "cy", "lost"} {
+		s.buy(user, "PAID", time.Second)
+	}
+
+	s.sql(`DELETE FROM shop.orders WHERE user_id <> 'ann'`)
+	s.sql(`SET seckill.purging = 'on'; DELETE FROM seckill.reservation_claim WHERE user_id = 'lost'; RESET seckill.purging`)
+
+	total := s.report().Total
+	same(t, "the units", figures.Units{Offered: 10, Sold: 1, Left: 6, Unexplained: 3, Archived: 2, Paid: 1}, total.Units)
+	same(t, "the buyers whose orders were archived", 2, total.Buyers.Archived)
 }
 
 // recheck lets so much time pass that the stored sale reports are due for a check.

@@ -145,6 +145,9 @@ func (r *Reader) count(ctx context.Context, skus []*skuReading, wanted []*versio
 	if err := r.readStored(ctx, wanted); err != nil {
 		return err
 	}
+	if err := r.readRebuilds(ctx, only(wanted, (*version).inRedis)); err != nil {
+		return err
+	}
 	for _, v := range wanted {
 		v.chooseSource()
 	}
@@ -182,6 +185,23 @@ func (r *Reader) readStored(ctx context.Context, versions []*version) error {
 		}
 	}
 	return nil
+}
+
+func (r *Reader) readRebuilds(ctx context.Context, versions []*version) error {
+	var scopes []reservation.Scope
+	for _, v := range versions {
+		scopes = append(scopes, pgstore.ScopesOf(v.buckets)...)
+	}
+	if scopes == nil {
+		return nil
+	}
+
+	rebuiltAt, err := r.Postgres.SaleReports.RebuiltAt(ctx, scopes)
+	for _, v := range versions {
+		v.rebuiltAt = rebuiltAt[v.VersionID]
+	}
+
+	return err
 }
 
 // numbered is nil for a version that is not registered.

@@ -43,7 +43,11 @@ func (p *Plan) Summary() texts.Text {
 	case len(p.with(Refused)) == len(p.Versions):
 		return texts.Say("rebuild.refused", "activity", p.ActivityID)
 	case p.Approvable():
-		return texts.Say("rebuild.planned", "n", len(p.Versions), "count", len(p.with(Planned)), "activity", p.ActivityID)
+		planned := texts.Say("rebuild.planned", "n", len(p.Versions), "count", len(p.with(Planned)), "activity", p.ActivityID)
+		if slices.ContainsFunc(p.with(Planned), (*Version).unfinished) {
+			return texts.Sentences(texts.Say("rebuild.interrupted"), planned)
+		}
+		return planned
 	default:
 		return texts.Say("rebuild.done", "n", len(p.Versions), "count", len(p.with(Rebuilt)), "activity", p.ActivityID)
 	}

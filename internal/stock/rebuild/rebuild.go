@@ -163,6 +163,8 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 		return nil, err
 	}
 
+	r.noteOtherLosses(ctx)
+
 	return r.plan.withoutOrders(), nil
 }
 

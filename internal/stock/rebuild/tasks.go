@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -65,4 +66,15 @@ func (r *run) resolveTasks(ctx context.Context, scopes []reservation.Scope) erro
 	}
 
 	return r.postgres.Tasks.ResolveRepaired(ctx, ids, r.actor, r.reason)
+}
+
+// noteOtherLosses keeps the success of one activity from passing for the end of a loss that has hit several.
+func (r *run) noteOtherLosses(ctx context.Context) {
+	filter := pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskConfigMissing}}
+	tasks, _ := r.postgres.Tasks.List(ctx, filter) // the rebuild has succeeded either way, and `status` lists them too
+
+	others := slices.DeleteFunc(pgstore.TaskGroup{Tasks: tasks}.Activities(), func(id string) bool { return id == r.plan.ActivityID })
+	if len(others) > 0 {
+		r.plan.Notes = append(r.plan.Notes, texts.Say("rebuild.others_lost", "n", len(others), "activity", others[0]))
+	}
 }

@@ -44,9 +44,22 @@ func (f AuditFilter) sql() string {
 		newest = `ORDER BY ` + id + ` DESC LIMIT $6`
 	}
 	return `SELECT id, at, login, actor, action, scope, subject, reason, detail, command_id FROM seckill.audit_log
-		WHERE ` + id + ` < $1 AND at >= $2 AND $3 IN ('', actor) AND $4 IN ('', action) AND ` + onlyIf(f.ActivityID != "" || f.installation, auditActivity+` = $5`) + `
+		WHERE ` + id + ` < $1 AND at >= $2 AND $3 IN ('', actor) AND ` + f.actionSQL() + ` AND ` + onlyIf(f.ActivityID != "" || f.installation, auditActivity+` = $5`) + `
 		  AND ` + onlyIf(f.SKUID != "", auditSKU+` = $7`) + ` AND ` + id + ` > $8 AND ` + onlyIf(!f.Until.IsZero(), `at < $9`) + `
 		  AND ` + onlyIf(f.CommandID != "", `command_id = $10`) + ` AND ` + onlyIf(f.IDs != nil, `id = ANY ($11)`) + ` AND ` + indexed + ` ` + newest
+}
+
+// actionApproved selects what approvals have done. No entry has this action: each says what was carried out.
+const actionApproved = "task_approved"
+
+const approvalSQL = `(action IN ('repair_started', 'repair_ended') AND detail ? 'task'
+	OR action IN ('releases_approved', 'difference_accepted', 'rebuild_started', 'rebuild_ended'))`
+
+func (f AuditFilter) actionSQL() string {
+	if f.Action == actionApproved {
+		return `($4 = action OR ` + approvalSQL + `)`
+	}
+	return `$4 IN ('', action)`
 }
 
 // indexed is the condition that offers indexes to the planner. An activity or a SKU goes first, because an actor or an
@@ -55,6 +68,8 @@ func (f AuditFilter) indexed() string {
 	switch {
 	case f.ActivityID != "" || f.SKUID != "":
 		return sameHash(f.ActivityID, `split_part(`+auditPlace+`, ':', 2)`, `$5`) + ` AND ` + sameHash(f.SKUID, auditSKU, `$7`)
+	case f.Action == actionApproved:
+		return sameHash(f.Actor, `actor`, `$3`)
 	case f.Actor != "" || f.Action != "":
 		return sameHash(f.Actor, `actor`, `$3`) + ` AND ` + sameHash(f.Action, `action`, `$4`)
 	default:

@@ -2,6 +2,8 @@ package pgstore
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -10,15 +12,41 @@ import (
 
 // RebuiltActivities lists the activities in which one of the buckets was rebuilt, or is being rebuilt.
 func (s SaleReports) RebuiltActivities(ctx context.Context, scopes []reservation.Scope) ([]string, error) {
+	rebuilt, err := s.RebuiltAt(ctx, scopes)
+
+	var activities []string
+	for version := range rebuilt {
+		activities = append(activities, version.ActivityID)
+	}
+	slices.Sort(activities)
+
+	return slices.Compact(activities), err
+}
+
+// RebuiltAt says when the latest rebuild of each version's buckets began. Versions without one are absent.
+func (s SaleReports) RebuiltAt(ctx context.Context, scopes []reservation.Scope) (map[reservation.VersionID]time.Time, error) {
+	type rebuild struct {
+		Tag string
+		At  time.Time
+	}
+
 	parts := splitScopes(scopes)
-	return collect(ctx, s, "list the rebuilt activities", pgx.RowTo[string], `
-		SELECT DISTINCT split_part(scope, ':', 2) FROM seckill.audit_log
-		WHERE `+auditActivity+` = ANY (ARRAY(SELECT DISTINCT left(unnest($1::text[]), 128))) AND action = 'rebuild_started' AND scope = ANY ($2) ORDER BY 1`,
+	rebuilds, err := collect(ctx, s, "list the rebuilt buckets", pgx.RowToStructByPos[rebuild], `
+		SELECT scope, at FROM seckill.audit_log
+		WHERE `+auditActivity+` = ANY (ARRAY(SELECT DISTINCT left(unnest($1::text[]), 128))) AND action = 'rebuild_started' AND scope = ANY ($2) ORDER BY at`,
 		parts.activities, parts.tags)
+
+	latest := map[reservation.VersionID]time.Time{}
+	for _, r := range rebuilds {
+		scope, _ := reservation.ParseTag(r.Tag) // it is one of the given scopes
+		latest[scope.VersionID()] = r.At
+	}
+
+	return latest, err
 }
 
 // UnorderedClaimsOfUser lists the claims that exclude an order and name the user, in the versions of the user's buckets.
-// Few claims do: those that were an order's before it was rolled back.
+// Those are the refusals of seckill.place_order, and the claims of orders that were rolled back.
 func (s SaleReports) UnorderedClaimsOfUser(ctx context.Context, userID string, buckets []reservation.Scope) ([]reservation.Ref, error) {
 	versions := make([]reservation.VersionID, len(buckets))
 	for i, b := range buckets {

@@ -19,14 +19,15 @@ type PurgeKind string
 // its run. That of a transfer, a stock adjustment or a released buyer counts from the end of its version's retention, a job's from its last run, and a
 // sample's from when it was taken.
 const (
-	PurgeClaims      PurgeKind = "claims"
-	PurgeTasks       PurgeKind = "tasks"
-	PurgeReports     PurgeKind = "reports"
-	PurgeTransfers   PurgeKind = "transfers"
-	PurgeAdjustments PurgeKind = "supplies"
-	PurgeJobs        PurgeKind = "jobs"
-	PurgeSamples     PurgeKind = "samples"
-	PurgeBuyers      PurgeKind = "released_buyers"
+	PurgeClaims        PurgeKind = "claims"
+	PurgeTasks         PurgeKind = "tasks"
+	PurgeReports       PurgeKind = "reports"
+	PurgeTransfers     PurgeKind = "transfers"
+	PurgeAdjustments   PurgeKind = "supplies"
+	PurgeJobs          PurgeKind = "jobs"
+	PurgeSamples       PurgeKind = "samples"
+	PurgeBuyers        PurgeKind = "released_buyers"
+	PurgeRefusedBuyers PurgeKind = "refused_buyers" // only the user ids in the claims of refusals
 )
 
 // Purgeable counts the rows that may be deleted.
@@ -76,9 +77,10 @@ var purgeRules = map[PurgeKind]purgeRule{
 			ELSE EXISTS (SELECT FROM seckill.reconcile_run AS n
 			             WHERE n.verdict IS NOT NULL AND n.mode = t.mode AND n.selection = t.selection
 			               AND (n.started_at, n.run_id) > (t.started_at, t.run_id)) END`, 100},
-	PurgeTransfers:   {"seckill.bucket_transfer", "transfer_id", "updated_at", pastRetention, 1},
-	PurgeAdjustments: {"seckill.stock_supply", "supply_id", "updated_at", pastRetention, 1},
-	PurgeBuyers:      {"seckill.released_reservation", "ctid", "decided_at", pastRetention, 1},
+	PurgeTransfers:     {"seckill.bucket_transfer", "transfer_id", "updated_at", pastRetention, 1},
+	PurgeAdjustments:   {"seckill.stock_supply", "supply_id", "updated_at", pastRetention, 1},
+	PurgeBuyers:        {"seckill.released_reservation", "ctid", "decided_at", pastRetention, 1},
+	PurgeRefusedBuyers: {"seckill.reservation_claim", "reservation_id", "claimed_at", `t.outcome = 'REJECTED' AND t.user_id IS NOT NULL AND` + pastRetention, 1},
 	// The newest of a live version stays: it is still true, and no other is written while it is.
 	PurgeSamples: {"seckill.version_sample", "id", "at", `
 		t.at < statement_timestamp() - $1::interval AND (
@@ -144,8 +146,12 @@ func (s Purge) Page(ctx context.Context, kind PurgeKind, keep time.Duration, bat
 	}
 	batch = max(batch/rule.share, 1)
 	err = write(ctx, action, func(tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, fmt.Sprintf(`DELETE FROM %[1]s WHERE %[2]s IN (SELECT t.%[2]s FROM %[1]s AS t WHERE %[3]s LIMIT $2)`,
-			rule.table, rule.key, rule.where), keep, batch)
+		due := fmt.Sprintf(`SELECT t.%s FROM %s AS t WHERE %s LIMIT $2`, rule.key, rule.table, rule.where)
+		if kind == PurgeRefusedBuyers {
+			return tx.QueryRow(ctx, `SELECT seckill.forget_refused_buyers(ARRAY(`+due+`))`, keep, batch).Scan(&deleted)
+		}
+
+		tag, err := tx.Exec(ctx, fmt.Sprintf(`DELETE FROM %s WHERE %s IN (%s)`, rule.table, rule.key, due), keep, batch)
 		deleted = tag.RowsAffected()
 		return err
 	})

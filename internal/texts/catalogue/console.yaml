@@ -49,6 +49,9 @@ all_buckets:
 all_campaigns:
   en: all activities
   zh: 全部活动
+all_runs:
+  en: All reports
+  zh: 全部对账
 all_sales:
   en: all sales
   zh: 全部秒杀
@@ -903,8 +906,8 @@ longer_note:
   en: 'Added to each SKU''s end time: `30m`, `2h`, `1h30m`. Or set new times below.'
   zh: 在每个 SKU 各自的结束时间上顺延：`30m`、`2h`、`1h30m`。也可以在下面设置新的时间。
 look_otherwise:
-  en: Ids must be complete and are case-sensitive. Redis deletes a sale when its retention ends. Try the order number or the buyer's user id.
-  zh: 编号须完整，且区分大小写。秒杀过了保留期，Redis 中就不再有记录。可改用订单号或用户编号再试。
+  en: Ids must be complete and are case-sensitive. Redis deletes a sale when its retention ends. Try the order number or the buyer's user id. A buyer who was turned away, as with SOLD_OUT, is found only by request id.
+  zh: 编号须完整，且区分大小写。秒杀过了保留期，Redis 中就不再有记录。可改用订单号或用户编号再试。被告知售罄（SOLD_OUT）等未排上队的用户，只能按请求编号查找。
 look_up:
   en: Look up
   zh: 查询
@@ -989,6 +992,9 @@ no_action:
 no_answer:
   en: no response
   zh: 无响应
+no_approvals:
+  en: Nothing can be approved in observe mode. The overview says how to leave it.
+  zh: 只观察模式下不能批准。如何退出该模式，请见总览。
 no_audit_entries:
   en: No matching entries.
   zh: 没有符合条件的记录。
@@ -1007,6 +1013,9 @@ no_sales:
 no_samples:
   en: No data yet. Samples are taken every minute.
   zh: 暂无数据，每分钟采样一次。
+no_such_runs:
+  en: No stored report has this verdict.
+  zh: 没有这种结论的对账记录。
 no_task_matches:
   en: No open task matches the filter.
   zh: 没有符合筛选条件的待处理任务。
@@ -1101,8 +1110,8 @@ older:
   en: Older entries
   zh: 更早的记录
 older_runs:
-  en: 'Older reports:'
-  zh: 更早的对账：
+  en: Older reports
+  zh: 更早的对账
 omitted:
   en: '{n} SKUs are not in this list, but stay in the sale:'
   one: '1 SKU is not in this list, but stays in the sale:'
@@ -1149,6 +1158,9 @@ orders_REJECTED:
 orders_UNKNOWN:
   en: Could not be read
   zh: 无法读取
+order_created_at:
+  en: created
+  zh: 生成于
 orders_unread:
   en: The orders could not be read, so this page lacks the sales chart, payments and sell-out times.
   zh: 无法读取订单，因此本页缺少销量图、付款数和售罄时间。
@@ -1542,9 +1554,6 @@ rolled_note:
 rolled_to:
   en: rolled to v{n}
   zh: 已切换到 v{n}
-row:
-  en: Row
-  zh: 规则行
 run_failed:
   en: failed
   zh: 失败

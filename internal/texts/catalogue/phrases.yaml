@@ -756,9 +756,9 @@ next.asks:
 next.waits:
   en: waits and checks again
   zh: 暂不处理，稍后再检查
-next.why:
-  en: '{cause} (row {row} of the decision table)'
-  zh: '{cause}（决策表第 `{row}` 行）'
+next.row:
+  en: '{why} (row {row} of the decision table)'
+  zh: '{why}（决策表第 `{row}` 行）'
 next.consumed:
   en: the consumer took the message but has created no order yet
   zh: 消费者已取走消息，但尚未建单
@@ -773,10 +773,17 @@ next.soon:
   zh: '`{job}` 作业的下一轮，{every} 之内'
 next.later:
   en: when it is due, in {due}; `{job}` runs every {every}
-  zh: '{due} 后到期；`{job}` 作业每 {every} 运行一次'
+  zh: '{due}后到期；`{job}` 作业每 {every} 运行一次'
+next.seconds:
+  en: '{n} seconds'
+  one: a second
+  zh: '{n} 秒'
+next.minutes:
+  en: '{n} minutes'
+  zh: '{n} 分钟'
 next.again:
   en: if nothing has changed by then, again {after} later
-  zh: 届时仍无变化，则再过 {after} 重新检查
+  zh: 届时仍无变化，则再过 {after}重新检查
 held.scope:
   en: 'the bucket is held: no job touches it until `reconciler scope unhold`'
   zh: 库存桶已暂停自动修复：执行 `reconciler scope unhold` 之前不会处理
@@ -1167,6 +1174,13 @@ rebuild.confirm:
     Approve only if PostgreSQL `{postgres}` has all orders, and the gateways use Redis `{redis}`. The daemon cannot check
     either. An old Redis must never serve buyers at the same time.
   zh: 仅当 PostgreSQL `{postgres}` 包含全部订单，且网关使用的是 Redis `{redis}` 时才可批准，守护进程无法核实这两点。旧的 Redis 绝不能同时对用户提供服务。
+rebuild.others_lost:
+  en: '{n} other activities are still lost, such as {activity}, and their buyers cannot buy. Rebuild each: `reconciler task list --kind config_missing`'
+  one: 'Activity {activity} is still lost, and its buyers cannot buy. Rebuild it too: `reconciler task list --kind config_missing`'
+  zh: '另有 {n} 个活动仍未恢复（如 {activity}），其用户无法购买。请逐一重建：`reconciler task list --kind config_missing`'
+rebuild.interrupted:
+  en: An earlier rebuild was interrupted, or could not finish. Approving continues it.
+  zh: 之前的重建被中断或未能完成，批准后将继续。
 rebuild.nothing:
   en: Activity {activity} has no lost bucket to rebuild.
   zh: 活动 {activity} 没有需要重建的库存桶。
@@ -2086,6 +2100,9 @@ account.lead_restored:
 account.lead_lost:
   en: Redis lost data of this sale. Buyers who were told "queued" and got no order may be missing here.
   zh: Redis 曾丢失该秒杀的数据。收到“排队中”却未成单的用户可能未计入本账单。
+account.lead_archived:
+  en: 'Orders that were archived or deleted, and do not count as sold: {n}.'
+  zh: 另有 {n} 笔订单已归档或已删除，不计入已售。
 account.lead_unexplained:
   en: 'The records do not explain everything. Units: {units}. Buyers: {buyers}.'
   zh: 有记录无法解释的差额：库存 {units} 件，用户 {buyers} 人次。
@@ -2235,6 +2252,12 @@ account.available:
 account.left:
   en: Left
   zh: 剩余
+account.units_archived:
+  en: Held by archived or deleted orders
+  zh: 已归档或已删除订单占用
+account.buyers_archived:
+  en: Order archived or deleted
+  zh: 订单已归档或已删除
 account.units_unexplained:
   en: Unexplained units
   zh: 去向不明的库存
@@ -2668,10 +2691,14 @@ buyers.lead:
 buyers.hashed:
   en: Users appear under pseudonyms. Their real ids need a login with the role `seckill_operator`.
   zh: 用户以化名显示。查看真实 ID 需要具有 `seckill_operator` 角色的数据库账号。
+buyers.omitted:
+  en: The undecided and the newest reservations are shown. {n} older ones are omitted; search for them by order number.
+  one: The undecided and the newest reservations are shown. One older one is omitted; search for it by order number.
+  zh: 只显示待判定的和最新的预占，另有 {n} 条更早的未显示，可按订单号查找。
 buyers.lost:
-  en: Redis lost records of {n} activities ({activities}). Unless PostgreSQL names them, it is unknown who got no order before that loss.
-  one: Redis lost records of activity {activities}. Unless PostgreSQL names them, it is unknown who got no order before that loss.
-  zh: Redis 曾丢失 {n} 个活动（{activities}）的记录。此前未成单的用户，若 PostgreSQL 中没有记名，则无法得知。
+  en: Redis lost records of {n} activities ({activities}). It is unknown who got no order before that loss, unless a stored sale report or a refusal by seckill.place_order names them.
+  one: Redis lost records of activity {activities}. It is unknown who got no order before that loss, unless a stored sale report or a refusal by seckill.place_order names them.
+  zh: Redis 曾丢失 {n} 个活动（{activities}）的记录。此前未成单的用户无法得知，除非已保存的秒杀账单或 seckill.place_order 的拒单记录中有记名。
 buyers.unnamed:
   en: The buyers of {n} listed reservations are unknown, because no record names them.
   one: The buyer of 1 listed reservation is unknown, because no record names them.

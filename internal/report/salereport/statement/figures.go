@@ -51,7 +51,8 @@ var groups = []group{
 			{label: "account.held_by_cancelled", value: u.HeldByCancelled},
 			{label: "account.held_for_waiting", value: u.HeldForWaiting},
 			{label: "account.available", value: u.Left},
-			{label: "account.units_unexplained", value: u.Unexplained, style: oddIf(u.Unexplained)},
+			{label: unitsArchived, value: u.Archived},
+			{label: "account.units_unexplained", value: u.Unexplained.Minus(u.Archived), style: oddIf(u.Unexplained.Minus(u.Archived))},
 		}
 	}},
 	{"account.buyers", "account.unit_buyers", func(f salereport.Figures) []figure {
@@ -63,7 +64,8 @@ var groups = []group{
 			{label: "account.refused", value: b.Refused, outcome: salereport.Refused, reasons: b.RefusedBy},
 			{label: "account.released", value: b.Released, outcome: salereport.Released, reasons: b.ReleasedBy},
 			{label: "account.waiting", value: b.Waiting},
-			{label: "account.buyers_unexplained", value: b.Unexplained, style: oddIf(b.Unexplained)},
+			{label: buyersArchived, value: b.Archived},
+			{label: "account.buyers_unexplained", value: b.Unexplained.Minus(b.Archived), style: oddIf(b.Unexplained.Minus(b.Archived))},
 			{label: "account.turned_away", value: b.TurnedAway, style: sumRow, extra: true},
 		}
 	}},
@@ -93,11 +95,13 @@ var groups = []group{
 const (
 	soldWithoutOrder = "account.sold_without_order"
 	paidBeyondQuota  = "account.paid_beyond_quota"
+	unitsArchived    = "account.units_archived"
+	buyersArchived   = "account.buyers_archived"
 )
 
 // shown reports whether a total gets a row or a column for people.
 func (f figure) shown() bool {
-	rare := f.label == soldWithoutOrder || f.label == paidBeyondQuota
+	rare := slices.Contains([]string{soldWithoutOrder, paidBeyondQuota, unitsArchived, buyersArchived}, f.label)
 
 	return (!f.extra || f.value != figures.Unknown) && (!rare || f.value != 0)
 }
@@ -156,7 +160,8 @@ func (s *Statement) unitsPicture(u figures.Units) string {
 		{soldWithoutOrder, u.SoldWithoutOrder, 1},
 		{"account.held_by_cancelled", u.HeldByCancelled, 2},
 		{"account.held_for_waiting", u.HeldForWaiting, 2},
-		{"account.units_unexplained", u.Unexplained, 3},
+		{unitsArchived, u.Archived, 1},
+		{"account.units_unexplained", u.Unexplained.Minus(u.Archived), 3},
 	} {
 		value := float64(bar.units)
 		if bar.units == figures.Unknown {

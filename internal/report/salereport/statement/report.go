@@ -74,8 +74,9 @@ func (s *Statement) completeness(a *salereport.Report) (books texts.Text, mood s
 	var units, buyers figures.Count
 	var moving bool
 	for _, sku := range a.SKUs {
-		if n := sku.Units.Unexplained; n != figures.Unknown {
-			units, buyers = units+max(n, -n), buyers+max(sku.Buyers.Unexplained, 0)
+		if n := sku.Units.Unexplained.Minus(sku.Units.Archived); n != figures.Unknown {
+			units += max(n, -n)
+			buyers += max(sku.Buyers.Unexplained.Minus(sku.Buyers.Archived), 0)
 		}
 		moving = moving || slices.ContainsFunc(sku.Versions, func(v salereport.Version) bool { return v.InMotion })
 	}
@@ -90,6 +91,9 @@ func (s *Statement) completeness(a *salereport.Report) (books texts.Text, mood s
 		books, mood = texts.Say("account.lead_unread"), "warn"
 	case !loss.IsZero():
 		books, mood = texts.Say("account.lead_units_clear"), "warn"
+	}
+	if n := a.Total.Buyers.Archived; n > 0 {
+		books = texts.Sentences(books, texts.Say("account.lead_archived", "n", s.number(n)))
 	}
 	if !loss.IsZero() {
 		books = texts.Sentences(books, loss)
@@ -210,8 +214,12 @@ func allFigures(f salereport.Figures) (all []figure) {
 // csvFigures has the figure that came with release 0.4.0 last, so that the older columns keep their places.
 func csvFigures(f salereport.Figures) []figure {
 	all := allFigures(f)
-	i := slices.IndexFunc(all, func(f figure) bool { return f.label == soldWithoutOrder })
-	return slices.Concat(all[:i], all[i+1:], all[i:i+1])
+	for _, added := range []string{soldWithoutOrder, unitsArchived, buyersArchived} {
+		i := slices.IndexFunc(all, func(f figure) bool { return f.label == added })
+		all = slices.Concat(all[:i], all[i+1:], all[i:i+1])
+	}
+
+	return all
 }
 
 var adjustmentKinds = map[string]string{

@@ -145,7 +145,9 @@ func encode(t *testing.T, e encoding.Encoding, text string) string {
 // Unicode is read whatever the choice, and GBK if it is chosen. Every other file is refused with its cause.
 func TestEncodings(t *testing.T) {
 	t.Parallel()
-	const items, notUTF8, noBOM = "0017=100", "not encoded in UTF-8", "without a byte order mark"
+	const items = "0017=100"
+	notUTF8 = "not encoded in UTF-8"
+	noBOM = "without a byte order mark"
 	files := []struct {
 		saved         encoding.Encoding
 		asUTF8, asGBK string
