@@ -9,8 +9,12 @@ import (
 
 func TestDecideEarly(t *testing.T) {
 	type input = reservation.Input
-	const sentMS = 1_000_000
-	expiresMS = 1_900_000
+
+	const (
+		sentMS    = 1_000_000
+		expiresMS = 1_900_000
+	)
+
 	orders := func(state reservation.OrderState) func(*input) { return func(in *input) { in.Orders.State = state } }
 	message := func(state reservation.MessageState) func(*input) {
 		return func(in *input) { in.Messages.State = state }
@@ -47,11 +51,17 @@ func TestDecideEarly(t *testing.T) {
 		"max_resends: 0":        {"", func(in *input) { in.Policy.MaxResends = 0 }},
 		"body: none":            {"", func(in *input) { in.Policy.Body = none }},
 		"unsent":                {"", func(in *input) { in.Member.Reservation.Status = reservation.StatusSendUnknown }},
-		"sent by the scanner":   {reservation.VerbResend, func(in *input) { in.Member.Reservation.SendCount, in.Member.Reservation.LastSentAtMS = 1, sentMS-5 }},
-		"sent early before":     {"", func(in *input) { in.Member.Reservation.SendCount, in.Member.Reservation.LastSentAtMS = 1, sentMS+5 }},
+		"sent by the scanner": {reservation.VerbResend, func(in *input) {
+			in.Member.Reservation.SendCount = 1
+			in.Member.Reservation.LastSentAtMS = sentMS - 5
+		}},
+		"sent early before": {"", func(in *input) {
+			in.Member.Reservation.SendCount = 1
+			in.Member.Reservation.LastSentAtMS = sentMS + 5
+		}},
 		"no broker took that": {reservation.VerbResend, func(in *input) {
 			in.Member.Reservation.SendCount = 1
-			in.Member.Reservation.LastSentAtMS = sentMS+5
+			in.Member.Reservation.LastSentAtMS = sentMS + 5
 			in.EarlySendBlocked = true
 		}},
 		"the fencer has a task": {"", func(in *input) {

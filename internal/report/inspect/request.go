@@ -118,7 +118,7 @@ func (i *Inspector) explainAll(
 			homes[o.ReservationID] = everywhere
 		}
 	}
-	ids := i.mostRelevantFirst(ctx, homes, orders)
+	ids := i.byRelevance(ctx, homes, orders)
 	now := i.situation(ctx)
 	explained := make([]Explanation, 0, len(ids))
 	for _, id := range ids[:min(len(ids), maxExplained)] {
@@ -127,8 +127,8 @@ func (i *Inspector) explainAll(
 	return explained
 }
 
-// mostRelevantFirst sorts reservations so that a limit keeps those that a buyer asks about: the undecided, then the newest.
-func (i *Inspector) mostRelevantFirst(ctx context.Context, homes map[string][]candidate, orders []pgstore.FoundOrder) []string {
+// byRelevance sorts reservations so that a limit keeps those that a buyer asks about: the undecided, then the newest.
+func (i *Inspector) byRelevance(ctx context.Context, homes map[string][]candidate, orders []pgstore.FoundOrder) []string {
 	ids := slices.Sorted(maps.Keys(homes))
 
 	times := map[string]time.Time{}

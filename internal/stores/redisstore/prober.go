@@ -268,10 +268,12 @@ func (p *Prober) node(ctx context.Context, listed servicehealth.ClusterNode, dep
 	slow := pipe.SlowLogGet(bound, slowEntries)
 	latency := pipe.Latency(bound)
 	pipeline.Run(bound, pipe)
-	if n.Err = info.Err(); n.Err != nil {
+	n.Err = info.Err()
+	if n.Err != nil {
 		return n
 	}
-	if n.RedisInfo, n.Role, n.Replicas, n.Err = servicehealth.ParseRedisInfo(fieldsOf(info)); n.Err != nil {
+	n.RedisInfo, n.Role, n.Replicas, n.Err = servicehealth.ParseRedisInfo(fieldsOf(info))
+	if n.Err != nil {
 		return n
 	}
 	readSlow(slow, &n)

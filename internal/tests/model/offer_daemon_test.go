@@ -155,7 +155,8 @@ func (d offerDaemon) settle() {
 		b.withheld = min(b.withheld+recent+r.holding*int(oneIf(recent > 0)), 0)
 	}
 
-	if d.tasks = b.tasks; b.withheld != 0 || b.followed != 0 || b.difference != r.corrected {
+	d.tasks = b.tasks
+	if b.withheld != 0 || b.followed != 0 || b.difference != r.corrected {
 		d.correct(r, b)
 	}
 }

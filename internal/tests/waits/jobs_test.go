@@ -26,9 +26,9 @@ var jobWaits = map[string]struct{ end, folder, test string }{
 	"no_order_yet": {"unregistered_scope asks once reservations are overdue", "cmd/reconciler", "TestBuyersWhoWaitInTheNextVersionGetATask"},
 
 	// Transfers.
-	"a bucket is held":    {"whoever holds it ends that", "transfer", "TestHeldBucketsAreNotTouched"},
-	"a bucket is missing": {"a task asks at once", "transfer", "TestMissingBucket"},
-	"transfer_conflict":   {"its task asks at once", "transfer", "TestConflict"},
+	"a bucket is held":    {"whoever holds it ends that", "internal/transfer", "TestHeldBucketsAreNotTouched"},
+	"a bucket is missing": {"a task asks at once", "internal/transfer", "TestMissingBucket"},
+	"transfer_conflict":   {"its task asks at once", "internal/transfer", "TestConflict"},
 
 	// Returns.
 	"due":                  {"the mode act ends it", "internal/stock/reselling", "TestWhatKeepsAUnit"},

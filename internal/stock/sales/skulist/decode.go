@@ -42,7 +42,10 @@ func (e *Encoding) Set(name string) error {
 }
 
 // The signatures of .xlsx or .ods files, and of .xls files.
-const zipMagic, oleMagic = "PK\x03\x04", "\xd0\xcf\x11\xe0"
+const (
+	zipMagic = "PK\x03\x04"
+	oleMagic = "\xd0\xcf\x11\xe0"
+)
 
 // decode returns the input as UTF-8 with Unix line endings.
 func decode(r io.Reader, encoding Encoding) (string, error) {
