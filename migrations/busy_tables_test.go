@@ -50,7 +50,7 @@ func TestAViewThatWaitsLetsTheShopChangeItsTable(t *testing.T) {
 	exec(t, reader, `BEGIN; SELECT FROM seckill.order_evidence`)
 	done := make(chan error, 1)
 	go func() {
-		_, err := migrations.InstallEvidence(t.Context(), url, `TABLE shop.new_orders`)
+		_, err := migrations.InstallEvidence(t.Context(), url, `TABLE shop.new_orders`, nil)
 		done <- err
 	}()
 	waitFor(t, shop, `SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'relation'`)

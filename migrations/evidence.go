@@ -48,15 +48,15 @@ type EvidenceResult struct {
 // columns, leaves out rows without a reservation and keeps the grants. Version and bucket may be NULL, and a
 // boolean column paid is optional. A [*EvidenceError] says what is wrong with the query.
 // The role of url must own schema seckill or be a superuser.
-func InstallEvidence(ctx context.Context, url, query string) (EvidenceResult, error) {
-	return changeEvidence(ctx, url, func(tx pgx.Tx) error { return installEvidence(ctx, tx, query) })
+func InstallEvidence(ctx context.Context, url, query string, waiting pgsession.WaitReporter) (EvidenceResult, error) {
+	return changeEvidence(ctx, url, waiting, func(tx pgx.Tx) error { return installEvidence(ctx, tx, query) })
 }
 
 // SuspendEvidence takes the view off the shop's tables, so that the types of
 // their columns can be changed. Orders are still taken and claimed. Nothing is
 // released until [ResumeEvidence] or [InstallEvidence]. The stock view is suspended and restored with it.
-func SuspendEvidence(ctx context.Context, url string) (EvidenceResult, error) {
-	return changeEvidence(ctx, url, func(tx pgx.Tx) error {
+func SuspendEvidence(ctx context.Context, url string, waiting pgsession.WaitReporter) (EvidenceResult, error) {
+	return changeEvidence(ctx, url, waiting, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SELECT seckill.suspend_evidence()`); err != nil {
 			return fmt.Errorf("take the evidence view off: %w", err)
 		}
@@ -66,8 +66,8 @@ func SuspendEvidence(ctx context.Context, url string) (EvidenceResult, error) {
 
 // ResumeEvidence puts back the view that [SuspendEvidence] took off, if any. A
 // [*EvidenceError] says that it no longer fits the tables: it stays off then.
-func ResumeEvidence(ctx context.Context, url string) (EvidenceResult, error) {
-	return changeEvidence(ctx, url, func(tx pgx.Tx) error {
+func ResumeEvidence(ctx context.Context, url string, waiting pgsession.WaitReporter) (EvidenceResult, error) {
+	return changeEvidence(ctx, url, waiting, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `SELECT seckill.resume_evidence()`); err != nil {
 			return evidenceFailure("put it back", err)
 		}
@@ -76,7 +76,7 @@ func ResumeEvidence(ctx context.Context, url string) (EvidenceResult, error) {
 }
 
 // changeEvidence makes the change and checks the view, in one transaction.
-func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) (EvidenceResult, error) {
+func changeEvidence(ctx context.Context, url string, waiting pgsession.WaitReporter, change func(pgx.Tx) error) (EvidenceResult, error) {
 	config, err := connstring.Conn(url)
 	if err != nil {
 		return EvidenceResult{}, fmt.Errorf("parse the PostgreSQL URL: %w", err)
@@ -89,7 +89,7 @@ func changeEvidence(ctx context.Context, url string, change func(pgx.Tx) error) 
 		}
 	}
 
-	stopWatching := pgsession.WatchWaits(ctx, config, pgsession.Activity{Step: pgsession.Step("migrate evidence")})
+	stopWatching := pgsession.WatchWaits(ctx, config, pgsession.Activity{Step: pgsession.Step("migrate evidence"), Report: waiting})
 	defer stopWatching()
 	conn, local, err := pgsession.Connect(ctx, config, sessionLimits)
 	if err != nil {

@@ -19,7 +19,7 @@ func TestColumnsChangeTheirTypeWhileTheViewIsOff(t *testing.T) {
 	refused(t, s.owner, "0A000", alter)
 
 	for range 2 {
-		if _, err := migrations.SuspendEvidence(t.Context(), s.migrateURL); err != nil {
+		if _, err := migrations.SuspendEvidence(t.Context(), s.migrateURL, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -31,7 +31,7 @@ func TestColumnsChangeTheirTypeWhileTheViewIsOff(t *testing.T) {
 	exec(t, s.consumer, `INSERT INTO adopter.orders VALUES (2, 'r2', 8)`)
 
 	exec(t, s.owner, `ALTER TABLE adopter.orders RENAME buyer TO customer`)
-	_, err := migrations.ResumeEvidence(t.Context(), s.migrateURL)
+	_, err := migrations.ResumeEvidence(t.Context(), s.migrateURL, nil)
 	if refusal, ok := errors.AsType[*migrations.EvidenceError](err); !ok || !strings.Contains(refusal.Reason, "migrate evidence FILE") {
 		t.Errorf("a view that no longer fits: %v", err)
 	}
@@ -39,7 +39,7 @@ func TestColumnsChangeTheirTypeWhileTheViewIsOff(t *testing.T) {
 	exec(t, s.owner, `ALTER TABLE adopter.orders RENAME customer TO buyer`)
 
 	for range 2 {
-		if _, err := migrations.ResumeEvidence(t.Context(), s.migrateURL); err != nil {
+		if _, err := migrations.ResumeEvidence(t.Context(), s.migrateURL, nil); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -34,7 +34,7 @@ func TestInstallEvidence(t *testing.T) {
 	t.Parallel()
 	a := newLines(t)
 	exec(t, a.owner, `ALTER TABLE adopter.lines ALTER request TYPE text`)
-	result, err := migrations.InstallEvidence(t.Context(), a.url, adopterQuery)
+	result, err := migrations.InstallEvidence(t.Context(), a.url, adopterQuery, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestInstallEvidence(t *testing.T) {
 	}
 	exec(t, a.owner, `SELECT seckill.install_order_fence('adopter.lines', 'reservation', 'order_no')`)
 	exec(t, a.consumer, `INSERT INTO adopter.lines (order_no, reservation) VALUES (1, 'r1'), (1, 'r1'), (2, NULL)`)
-	if result, err = migrations.InstallEvidence(t.Context(), a.url, adopterQuery); err != nil || len(result.Problems) != 0 {
+	if result, err = migrations.InstallEvidence(t.Context(), a.url, adopterQuery, nil); err != nil || len(result.Problems) != 0 {
 		t.Errorf("with the fence: %q, %v", result.Problems, err)
 	}
 	daemon := connect(t, stacktest.LoginURL(t, stacktest.Shared(t), a.url, "seckill_daemon"))
@@ -87,7 +87,7 @@ func TestInstallEvidenceRefusals(t *testing.T) {
 		"security_invoker":    {`SELECT ` + columns + ` FROM adopter.nested`, "security_invoker"},
 		"a function":          {`SELECT ` + columns + ` FROM adopter.hidden()`, "adopter.hidden()"},
 	} {
-		_, err := migrations.InstallEvidence(t.Context(), a.url, tt.query)
+		_, err := migrations.InstallEvidence(t.Context(), a.url, tt.query, nil)
 		if refusal, ok := errors.AsType[*migrations.EvidenceError](err); !ok || !strings.Contains(refusal.Error(), tt.want) {
 			t.Errorf("%s: %v; want an EvidenceError with %q", name, err, tt.want)
 		}

@@ -52,6 +52,8 @@ type Options struct {
 	// WithReference adds the reference order schema shop: Up applies it too,
 	// Down rolls it back and leaves schema seckill alone.
 	WithReference bool
+	// Waiting, if set, is told of the sessions that a step waits for.
+	Waiting pgsession.WaitReporter
 }
 
 // Migration is one numbered step.
@@ -83,7 +85,7 @@ func Latest() int64 {
 // every role that could read all earlier ones; see also [BackupWarnings].
 func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 	var applied []Migration
-	err := withDB(ctx, url, migrating(o.nextStep), func(db *sql.DB) (err error) {
+	err := withDB(ctx, url, o.migrating(o.nextStep), func(db *sql.DB) (err error) {
 		if err := refuseOldDaemons(ctx, db); err != nil {
 			return err
 		}
@@ -119,7 +121,7 @@ func Up(ctx context.Context, url string, o Options) ([]Migration, error) {
 // drop claims or orders, and the fence while an order table carries it.
 func Down(ctx context.Context, url string, o Options) ([]Migration, error) {
 	var rolledBack []Migration
-	err := withDB(ctx, url, migrating(pgsession.Step("migrate down")), func(db *sql.DB) error {
+	err := withDB(ctx, url, o.migrating(pgsession.Step("migrate down")), func(db *sql.DB) error {
 		sets := o.sets()
 		s := sets[len(sets)-1]
 		results, err := s.run(ctx, db, func(p *goose.Provider, ctx context.Context) ([]*goose.MigrationResult, error) {
@@ -160,8 +162,8 @@ func (o Options) sets() []set {
 	return []set{schemaSet}
 }
 
-func migrating(step func(context.Context, pgx.Tx) string) pgsession.Activity {
-	return pgsession.Activity{Step: step, AdvisoryLocks: []int64{schemaSet.lockID, referenceSet.lockID}}
+func (o Options) migrating(step func(context.Context, pgx.Tx) string) pgsession.Activity {
+	return pgsession.Activity{Step: step, Report: o.Waiting, AdvisoryLocks: []int64{schemaSet.lockID, referenceSet.lockID}}
 }
 
 // nextStep names the first step that is not applied, which is the one that Up is working on.

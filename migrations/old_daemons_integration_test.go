@@ -140,7 +140,7 @@ func TestAdoptApplyRefusesWhileALockedOutDaemonRuns(t *testing.T) {
 		}
 	}
 
-	if err := adopt.Apply(t.Context(), plan, s.url, func(string) {}); !strings.Contains(fmt.Sprint(err), "a/1 (leader)") {
+	if err := adopt.Apply(t.Context(), plan, s.url, func(string) {}, nil); !strings.Contains(fmt.Sprint(err), "a/1 (leader)") {
 		t.Errorf("want a refusal: %v", err)
 	}
 }

@@ -72,12 +72,12 @@ func TestSlowAnIndexBuildBehindAPoolerReportsItsWait(t *testing.T) {
 	exec(t, backup, `BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE shop.orders`)
 	ctx, cancel := context.WithTimeout(t.Context(), stacktest.Patience)
 	defer cancel()
-	ctx = pgsession.WithWaitReporter(ctx, func(step, session string) {
+	endBackup := func(step, session string) {
 		if step == "00340_state_history.sql" && strings.HasPrefix(session, fmt.Sprintf("pid %d ", backup.PgConn().PID())) {
 			_ = backup.Close(t.Context())
 		}
-	})
-	if _, err := migrations.Up(ctx, pooled, migrations.Options{}); err != nil || !backup.IsClosed() {
+	}
+	if _, err := migrations.Up(ctx, pooled, migrations.Options{Waiting: endBackup}); err != nil || !backup.IsClosed() {
 		t.Errorf("the backup was not reported: %v", err)
 	}
 }

@@ -64,7 +64,7 @@ func TestRowSecurityIsNamedWithItsRemedy(t *testing.T) {
 	const remedy = "let its owner test_seckill_installer create a view"
 	s.wantProblems(t, "row security on adopter.orders", remedy)
 	for _, url := range []string{s.migrateURL, s.url} {
-		_, err := migrations.InstallEvidence(t.Context(), url, ordersQuery)
+		_, err := migrations.InstallEvidence(t.Context(), url, ordersQuery, nil)
 		if refusal, ok := errors.AsType[*migrations.EvidenceError](err); !ok || !strings.Contains(refusal.Reason, remedy) {
 			t.Errorf("migrate evidence: %v", err)
 		}

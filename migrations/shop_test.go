@@ -114,7 +114,7 @@ func newAndUpgraded(t *testing.T, tables string, test func(*testing.T, shop)) {
 
 func (s shop) installView(t *testing.T, query string) {
 	t.Helper()
-	if _, err := migrations.InstallEvidence(t.Context(), s.migrateURL, query); err != nil {
+	if _, err := migrations.InstallEvidence(t.Context(), s.migrateURL, query, nil); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -85,7 +85,7 @@ func TestTheOrderViewReturnsWhateverBecameOfTheStockView(t *testing.T) {
 			exec(t, s.owner, `DROP TABLE adopter.stock CASCADE`+stockTable)
 			exec(t, s.super, stockView+c.before)
 
-			suspended, err := migrations.SuspendEvidence(t.Context(), s.migrateURL)
+			suspended, err := migrations.SuspendEvidence(t.Context(), s.migrateURL, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -93,7 +93,7 @@ func TestTheOrderViewReturnsWhateverBecameOfTheStockView(t *testing.T) {
 			exec(t, s.super, c.meanwhile)
 			defer exec(t, s.super, `ROLLBACK`)
 
-			resumed, err := migrations.ResumeEvidence(t.Context(), s.migrateURL)
+			resumed, err := migrations.ResumeEvidence(t.Context(), s.migrateURL, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

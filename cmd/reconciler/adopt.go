@@ -217,7 +217,7 @@ Exit status: 0 installed and consistent, 1 not installed or something is broken,
 		if loaded.Config.Postgres.MigrateURL == "" {
 			return usageError(cmd, errors.New("--postgres is missing: the URL of the database with a privileged login"))
 		}
-		if err := adopt.Apply(a.reportingWaits(cmd.Context()), dir, loaded.Config.Postgres.MigrateString(), func(step string) { a.sayf("%s", step) }); err != nil {
+		if err := adopt.Apply(cmd.Context(), dir, loaded.Config.Postgres.MigrateString(), func(step string) { a.sayf("%s", step) }, a.reportWait); err != nil {
 			return err
 		}
 

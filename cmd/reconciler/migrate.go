@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/pgsession"
 	"github.com/seckill/reconciler/internal/report/apitypes"
 	"github.com/seckill/reconciler/internal/setup/check"
 	"github.com/seckill/reconciler/internal/texts"
@@ -93,7 +92,8 @@ func migrateSteps(a *app, cmd *cobra.Command, none string, run migrateFunc) *cob
 		if err != nil {
 			return err
 		}
-		steps, err := run(a.reportingWaits(cmd.Context()), url, opts)
+		opts.Waiting = a.reportWait
+		steps, err := run(cmd.Context(), url, opts)
 		if err != nil && len(steps) == 0 {
 			return err
 		}
@@ -196,18 +196,18 @@ and restored with it.`,
 			return err
 		}
 		var evidence migrations.EvidenceResult
-		ctx := a.reportingWaits(cmd.Context())
+		ctx := cmd.Context()
 		state := "installed"
 		switch {
 		case suspend:
 			state = "suspended"
-			evidence, err = migrations.SuspendEvidence(ctx, url)
+			evidence, err = migrations.SuspendEvidence(ctx, url, a.reportWait)
 		case resume:
-			evidence, err = migrations.ResumeEvidence(ctx, url)
+			evidence, err = migrations.ResumeEvidence(ctx, url, a.reportWait)
 		default:
 			var query string
 			if query, err = readArgument(a.stdin, args[0]); err == nil {
-				evidence, err = migrations.InstallEvidence(ctx, url, query)
+				evidence, err = migrations.InstallEvidence(ctx, url, query, a.reportWait)
 			}
 			for _, warning := range check.RowLimitWarnings(args[0], query) {
 				evidence.Warnings = append(evidence.Warnings, warning.EN)
@@ -267,9 +267,7 @@ func (a *app) migrateURL(cmd *cobra.Command) (string, error) {
 	return loaded.Config.Postgres.MigrateString(), nil
 }
 
-// reportingWaits makes a schema change say on stderr which session it waits for.
-func (a *app) reportingWaits(ctx context.Context) context.Context {
-	return pgsession.WithWaitReporter(ctx, func(step, session string) {
-		a.printLines(a.stderr, texts.Say("migrate.waiting", "step", step, "session", session))
-	})
+// reportWait says on stderr which session a schema change waits for.
+func (a *app) reportWait(step, session string) {
+	a.printLines(a.stderr, texts.Say("migrate.waiting", "step", step, "session", session))
 }

@@ -50,7 +50,7 @@ func TestNothingIsProvedBesideASwappedTable(t *testing.T) {
 func TestASecondVersionIsCreatedWhileTheViewIsSuspended(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 1)
-	if _, err := migrations.SuspendEvidence(t.Context(), s.db.Config().ConnString()); err != nil {
+	if _, err := migrations.SuspendEvidence(t.Context(), s.db.Config().ConnString(), nil); err != nil {
 		t.Fatal(err)
 	}
 	s.run(exitDone, createSecond)

@@ -49,7 +49,7 @@ func newOwnShopOn(t *testing.T, stack *devstack.Stack, buckets int) *ownShop {
 	s.sql(`CREATE TABLE public.sales (id text PRIMARY KEY, rid text UNIQUE, act text, sku text, v bigint, b bigint, at timestamptz DEFAULT now())`)
 	s.sql(`SELECT seckill.install_order_fence('public.sales', 'rid', 'id', '{"activity_id": "act", "sku_id": "sku", "activity_version": "v", "bucket_id": "b"}')`)
 	_, err = migrations.InstallEvidence(t.Context(), owner, `SELECT rid AS reservation_id, id AS order_id, rid AS request_id, act AS activity_id, sku AS sku_id,
-		v AS activity_version, b AS bucket_id, rid AS user_id, true AS active, at AS created_at FROM public.sales WHERE rid IS NOT NULL`)
+		v AS activity_version, b AS bucket_id, rid AS user_id, true AS active, at AS created_at FROM public.sales WHERE rid IS NOT NULL`, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -169,7 +169,7 @@ func TestOrdersOfUnknownStatusAreNamedBesideTheSoldUnits(t *testing.T) {
 	r.order("u2")
 
 	_, err := migrations.InstallEvidence(t.Context(), r.db.Config().ConnString(), `SELECT reservation_id, order_id, request_id,
-		activity_id, sku_id, activity_version, bucket_id, user_id, NULL::boolean AS active, created_at FROM shop.orders`)
+		activity_id, sku_id, activity_version, bucket_id, user_id, NULL::boolean AS active, created_at FROM shop.orders`, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -64,7 +64,7 @@ func openToolShop(t *testing.T, scope reservation.Scope, keys reservation.Keyspa
 		active boolean DEFAULT true, at timestamptz DEFAULT now())`)
 	s.sql(`SELECT seckill.install_order_fence('public.sales', 'rid', 'id', '{"activity_id": "act", "sku_id": "sku"}')`)
 	_, err = migrations.InstallEvidence(t.Context(), owner, `SELECT rid AS reservation_id, id AS order_id, req AS request_id, act AS activity_id,
-		sku AS sku_id, NULL::bigint AS activity_version, NULL::bigint AS bucket_id, usr AS user_id, active, at AS created_at FROM public.sales`)
+		sku AS sku_id, NULL::bigint AS activity_version, NULL::bigint AS bucket_id, usr AS user_id, active, at AS created_at FROM public.sales`, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

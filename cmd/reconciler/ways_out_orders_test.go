@@ -115,7 +115,7 @@ const ordersView = `SELECT reservation_id, order_id, request_id, activity_id, sk
 // installView installs the shop's view of its orders, with one text replaced.
 func (s *troubledShop) installView(text, by string) {
 	s.t.Helper()
-	if _, err := migrations.InstallEvidence(s.t.Context(), s.db.Config().ConnString(), strings.Replace(ordersView, text, by, 1)); err != nil {
+	if _, err := migrations.InstallEvidence(s.t.Context(), s.db.Config().ConnString(), strings.Replace(ordersView, text, by, 1), nil); err != nil {
 		s.t.Fatal(err)
 	}
 }

@@ -23,7 +23,7 @@ func check[T any](t *testing.T, read func(string) (T, error), cases map[string]s
 
 func TestInt(t *testing.T) {
 	const plain = "!such as 10000"
-	long = "!too many digits"
+	const long = "!too many digits"
 	check(t, Int, map[string]string{
 		"010000": "10000", "08": "8", " 7\r": "7", "-1": "-1", "9223372036854775807": "9223372036854775807",
 		"0x2710": "10000", "0b11": "3", "0o17": "15", "10_000": "10000", "010_000": "10000", "1e4": "10000", "1.5e3": "1500", "1e+06": "1000000", "5.0": "5",

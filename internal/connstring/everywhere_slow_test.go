@@ -78,7 +78,7 @@ func useEverywhere(t *testing.T, text string, primary *pgx.Conn) {
 	_, err = migrations.Up(ctx, p.MigrateString(), migrations.Options{WithReference: true})
 	must(t, "migrate up", err)
 	_, err = migrations.InstallEvidence(ctx, p.MigrateString(), `SELECT reservation_id, order_id, request_id, activity_id, sku_id,
-		activity_version, bucket_id, user_id, true AS active, created_at FROM shop.orders`)
+		activity_version, bucket_id, user_id, true AS active, created_at FROM shop.orders`, nil)
 	must(t, "migrate evidence", err)
 
 	store, err := pgstore.Open(ctx, saletest.Postgres(p.URL))

@@ -73,7 +73,7 @@ func TestARollChangesNoFigureOfThePages(t *testing.T) {
 	reads(t, v.press(preview, "pause", "a break"), "Paused.", "Sold 67")
 
 	if _, err := migrations.InstallEvidence(t.Context(), s.db.Config().ConnString(), `SELECT reservation_id, order_id, request_id, activity_id, sku_id,
-		activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at FROM shop.orders`); err != nil {
+		activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at FROM shop.orders`, nil); err != nil {
 		t.Fatal(err)
 	}
 	reads(t, v.page(s.activityPath()), "Sold 67", "!Paid")

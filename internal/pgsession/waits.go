@@ -22,16 +22,10 @@ func NameSQL(pid string) string {
 // WaitReporter is told which session a step is waiting for.
 type WaitReporter func(step, session string)
 
-type reporterKey struct{}
-
-// WithWaitReporter enables [WatchWaits]. The context carries it through the released signatures of package migrations.
-func WithWaitReporter(ctx context.Context, report WaitReporter) context.Context {
-	return context.WithValue(ctx, reporterKey{}, report)
-}
-
 // Activity is work that may wait for other sessions. The zero value is not watched.
 type Activity struct {
 	Step          func(context.Context, pgx.Tx) string // names the current step
+	Report        WaitReporter                         // nil: nobody listens
 	AdvisoryLocks []int64                              // that it polls for
 }
 
@@ -51,11 +45,10 @@ const (
 // those by a random mark, which it appends to config's application name: a process id would not pass through a pooler.
 // A statement that runs without the session's settings must quote that name in a comment.
 func WatchWaits(ctx context.Context, config *pgx.ConnConfig, activity Activity) (stop func()) {
-	report, wanted := ctx.Value(reporterKey{}).(WaitReporter)
-	if !wanted || activity.Step == nil {
+	if activity.Report == nil {
 		return func() {}
 	}
-	w := &watcher{Activity: activity, mark: rand.Text()[:8], report: report, due: map[string]time.Time{}}
+	w := &watcher{Activity: activity, mark: rand.Text()[:8], due: map[string]time.Time{}}
 	config.RuntimeParams["application_name"] = fmt.Sprintf("%.50s %s", cmp.Or(config.RuntimeParams["application_name"], "reconciler migrate"), w.mark)
 	config, _ = Portable(config, nil) // without the role, since the login sees more of other sessions
 	ctx, cancel := context.WithCancel(ctx)
@@ -83,9 +76,8 @@ func sleep(ctx context.Context, d time.Duration) (completed bool) {
 type watcher struct {
 	Activity
 
-	mark   string
-	report WaitReporter
-	due    map[string]time.Time // when each blocking transaction is reported next
+	mark string
+	due  map[string]time.Time // when each blocking transaction is reported next
 }
 
 // watch polls until its connection breaks. Its errors are dropped, because they must not fail the work.
@@ -128,7 +120,7 @@ func (w *watcher) poll(ctx context.Context, tx pgx.Tx) error {
 			w.due[b.Transaction] = time.Now().Add(reportAfter)
 		case time.Now().After(due):
 			w.due[b.Transaction] = time.Now().Add(repeatEvery)
-			w.report(w.Step(ctx, tx), b.Session)
+			w.Report(w.Step(ctx, tx), b.Session)
 		}
 	}
 	return err

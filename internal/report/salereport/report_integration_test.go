@@ -70,9 +70,9 @@ func TestEveryUnitAndBuyerIsCounted(t *testing.T) {
 	same(t, "with those turned away", want.Buyers, all.Total.Buyers)
 
 	// Taking the view off and putting it back keeps the column paid.
-	_, err = migrations.SuspendEvidence(t.Context(), s.owner)
+	_, err = migrations.SuspendEvidence(t.Context(), s.owner, nil)
 	s.must(err)
-	_, err = migrations.ResumeEvidence(t.Context(), s.owner)
+	_, err = migrations.ResumeEvidence(t.Context(), s.owner, nil)
 	s.must(err)
 	same(t, "after the view was put back", want.Units, s.report().Total.Units)
 
@@ -419,7 +419,7 @@ func TestPaymentsAreUnknownUnlessTheViewTells(t *testing.T) {
 	s := newShop(t, 10)
 	s.buy("ann", "PAID", time.Second)
 	_, err := migrations.InstallEvidence(t.Context(), s.owner, `SELECT reservation_id, order_id, request_id, activity_id, sku_id,
-		activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at FROM shop.orders`)
+		activity_version, bucket_id, user_id, status <> 'CANCELLED' AS active, created_at FROM shop.orders`, nil)
 	s.must(err)
 	same(t, "the units", figures.Units{Offered: 10, Sold: 1, Left: 9, Paid: unknown, Unpaid: unknown}, s.report().Total.Units)
 }

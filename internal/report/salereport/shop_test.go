@@ -84,7 +84,7 @@ func (s *shop) view(versionless bool) {
 		s.sql(`SELECT seckill.install_order_fence('shop.orders', 'reservation_id', 'order_id', '{"activity_id": "activity_id", "sku_id": "sku_id"}')`)
 	}
 	_, err := migrations.InstallEvidence(s.t.Context(), s.owner, `SELECT reservation_id, order_id, request_id, activity_id, sku_id, `+columns+`,
-		user_id, status <> 'CANCELLED' AS active, status = 'PAID' AS paid, created_at FROM shop.orders`)
+		user_id, status <> 'CANCELLED' AS active, status = 'PAID' AS paid, created_at FROM shop.orders`, nil)
 	s.must(err)
 }
 

@@ -36,7 +36,7 @@ var (
 )
 
 // Apply runs the plan's setup.sql as the login of url, and tells begins of each step. Whatever ends it, it may be run again.
-func Apply(ctx context.Context, dir, url string, begins func(step string)) error {
+func Apply(ctx context.Context, dir, url string, begins func(step string), waiting pgsession.WaitReporter) error {
 	marks, err := Marks(dir)
 	if err != nil {
 		return err
@@ -53,8 +53,8 @@ func Apply(ctx context.Context, dir, url string, begins func(step string)) error
 		return fmt.Errorf("parse the PostgreSQL URL: %w", err)
 	}
 	settings.RuntimeParams["application_name"] = "reconciler adopt"
-	a := &applying{dir: dir, url: url}
-	stopWatching := pgsession.WatchWaits(ctx, settings, pgsession.Activity{Step: pgsession.Step(SetupFile)})
+	a := &applying{dir: dir, url: url, waiting: waiting}
+	stopWatching := pgsession.WatchWaits(ctx, settings, pgsession.Activity{Step: pgsession.Step(SetupFile), Report: waiting})
 	defer stopWatching()
 	// The shop's timeouts must not end an index build, or this session while it waits for a migration.
 	unlimited := pgsession.Settings{"statement_timeout": "0", "idle_session_timeout": "0"}
@@ -79,6 +79,7 @@ func Apply(ctx context.Context, dir, url string, begins func(step string)) error
 type applying struct {
 	dir, url string
 	conn     *pgx.Conn
+	waiting  pgsession.WaitReporter
 }
 
 // lock waits for an earlier run, whose server process may still be building an index. It asks again and again:
@@ -156,7 +157,7 @@ func (a *applying) command(ctx context.Context, command string) error {
 	url := connstring.WithRole(a.url, owner)
 	switch command {
 	case migrateCommand:
-		_, err := migrations.Up(ctx, url, migrations.Options{})
+		_, err := migrations.Up(ctx, url, migrations.Options{Waiting: a.waiting})
 		return err
 	case evidenceCommand:
 		if searchPath != nil {
@@ -164,7 +165,7 @@ func (a *applying) command(ctx context.Context, command string) error {
 		}
 		query, err := read(filepath.Join(a.dir, OrdersFile))
 		if err == nil {
-			_, err = migrations.InstallEvidence(ctx, url, query)
+			_, err = migrations.InstallEvidence(ctx, url, query, a.waiting)
 		}
 		return err
 	default:

@@ -136,7 +136,7 @@ func (s *firstSale) adopt(without ...string) {
 		must(t, os.WriteFile(filepath.Join(dir, name), unwanted.ReplaceAll(text, nil), 0o600))
 	}
 
-	must(t, adopt.Apply(t.Context(), dir, s.settings.Config.Postgres.URL, func(string) {}))
+	must(t, adopt.Apply(t.Context(), dir, s.settings.Config.Postgres.URL, func(string) {}, nil))
 	s.exec(`ALTER TABLE orders DISABLE TRIGGER USER`) // Claims would only take time.
 }
 
@@ -269,7 +269,7 @@ func TestDoctorsRemedyMakesAReadByIDCheap(t *testing.T) {
 
 			if strings.Contains(row.Remedy, "each condition on activity as `coalesce(CONDITION, false)`") {
 				from := strings.Replace(s.from, "activity IS NOT NULL", "coalesce(activity IS NOT NULL, false)", 1)
-				_, err := migrations.InstallEvidence(t.Context(), s.settings.Config.Postgres.URL, selectOrders+from)
+				_, err := migrations.InstallEvidence(t.Context(), s.settings.Config.Postgres.URL, selectOrders+from, nil)
 				must(t, err)
 			}
 

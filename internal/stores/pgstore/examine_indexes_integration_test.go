@@ -21,7 +21,7 @@ func TestIndexesAreJudgedWhateverTheTablesSize(t *testing.T) {
 	_, err := migrations.InstallEvidence(t.Context(), db.url, `
 		SELECT hold::text AS reservation_id, id::text AS order_id, NULL::text AS request_id, campaign::text AS activity_id, item::text AS sku_id,
 		       1::bigint AS activity_version, 0::bigint AS bucket_id, id::text AS user_id, true AS active, now() AS created_at
-		FROM shop.mixed WHERE hold IS NOT NULL`)
+		FROM shop.mixed WHERE hold IS NOT NULL`, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ func newAdopterView(t *testing.T) (database, *pgx.Conn) {
 		}
 		exec(t, super, `SELECT seckill.install_order_fence('adopter.orders', '`+column+`', 'number')`)
 	}
-	result, err := migrations.InstallEvidence(t.Context(), db.url, adopterView)
+	result, err := migrations.InstallEvidence(t.Context(), db.url, adopterView, nil)
 	if err != nil || len(result.Problems) > 0 {
 		t.Fatalf("install the view: %+v, %v", result, err)
 	}
@@ -190,7 +190,7 @@ func TestRecordsOfAnotherCollation(t *testing.T) {
 		CREATE TABLE shop.foreign_orders (id text COLLATE shop.other PRIMARY KEY, rid text COLLATE shop.other UNIQUE)`)
 	exec(t, super, `SELECT seckill.install_order_fence('shop.foreign_orders', 'rid', 'id')`)
 	if _, err := migrations.InstallEvidence(t.Context(), db.url, `SELECT rid AS reservation_id, id AS order_id, 'q' AS request_id, 'a' AS activity_id,
-		's' AS sku_id, 1 AS activity_version, 0 AS bucket_id, 'u' AS user_id, true AS active, now() AS created_at FROM shop.foreign_orders`); err != nil {
+		's' AS sku_id, 1 AS activity_version, 0 AS bucket_id, 'u' AS user_id, true AS active, now() AS created_at FROM shop.foreign_orders`, nil); err != nil {
 		t.Fatal(err)
 	}
 	exec(t, super, `INSERT INTO shop.foreign_orders VALUES ('o1', 'r1')`)

@@ -72,7 +72,7 @@ func (s typedShop) install(t *testing.T, types columnTypes) reservation.VersionI
 
 	_, err := migrations.InstallEvidence(t.Context(), s.url, `
 		SELECT reservation AS reservation_id, product AS order_id, product AS request_id, campaign AS activity_id, product AS sku_id,
-		       round AS activity_version, round AS bucket_id, round AS user_id, false AS active, now() AS created_at FROM shop.purchases`)
+		       round AS activity_version, round AS bucket_id, round AS user_id, false AS active, now() AS created_at FROM shop.purchases`, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

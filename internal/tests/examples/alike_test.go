@@ -100,7 +100,7 @@ func sellRollAndLoseRedis(t *testing.T, startGateway func(*sale), startConsumer 
 	expect("/result", form("bob"), "ORDER_CREATED")
 	must(s.db.Exec(t.Context(), `UPDATE shop.orders SET status = 'CANCELLED' WHERE user_id = 'friend'`))
 	expect("/result", form("bob"), "ORDER_CANCELLED")
-	must(migrations.InstallEvidence(t.Context(), s.db.Config().ConnString(), withUnmappedLine))
+	must(migrations.InstallEvidence(t.Context(), s.db.Config().ConnString(), withUnmappedLine, nil))
 	expect("/result", form("bob"), "ORDER_CREATED")
 
 	var id, tag string

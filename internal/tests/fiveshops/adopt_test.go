@@ -146,7 +146,7 @@ func TestUndoDropsNothingThatWasThereBefore(t *testing.T) {
 	before, view := s.structure(ofTheShop), s.structure(theView)
 	s.run(0, append(plan, "--stock", "stock.sql", "--gateway")...)
 	s.decide()
-	s.must(adopt.Apply(t.Context(), filepath.Join(s.dir, "adoption"), s.url, func(string) {}))
+	s.must(adopt.Apply(t.Context(), filepath.Join(s.dir, "adoption"), s.url, func(string) {}, nil))
 	s.undo(s.url, true)
 	s.wantStructure(before, ofTheShop)
 	s.wantStructure(view, theView)

@@ -45,7 +45,7 @@ func (s *shop) install() {
 	s.t.Helper()
 	stacktest.AdoptionRoles(s.t, s.stack)
 	s.decide()
-	s.must(adopt.Apply(s.t.Context(), filepath.Join(s.dir, "adoption"), s.url, func(string) {}))
+	s.must(adopt.Apply(s.t.Context(), filepath.Join(s.dir, "adoption"), s.url, func(string) {}, nil))
 }
 
 const (

@@ -20,7 +20,8 @@ import (
 func TestMatrixUpgradeDuringASale(t *testing.T) {
 	t.Parallel()
 
-	const wave, units = 10, 45
+	const wave = 10
+	const units = 45
 
 	_, old := stacktest.CheckOut(t, newestRelease.commit)
 	s := &upgradedSale{t: t, Shop: plainshop.Open(t, stacktest.Shared(t), plainshop.Options{

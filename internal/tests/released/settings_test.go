@@ -48,7 +48,8 @@ func overlay(before, changes *yaml.Node) *yaml.Node {
 	}
 
 	for i := 0; i < len(changes.Content); i += 2 {
-		key, value := changes.Content[i], changes.Content[i+1]
+		key := changes.Content[i]
+		value := changes.Content[i+1]
 		if place, found := places[key.Value]; found {
 			before.Content[place] = overlay(before.Content[place], value)
 		} else {

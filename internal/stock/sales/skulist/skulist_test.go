@@ -146,8 +146,8 @@ func encode(t *testing.T, e encoding.Encoding, text string) string {
 func TestEncodings(t *testing.T) {
 	t.Parallel()
 	const items = "0017=100"
-	notUTF8 = "not encoded in UTF-8"
-	noBOM = "without a byte order mark"
+	const notUTF8 = "not encoded in UTF-8"
+	const noBOM = "without a byte order mark"
 	files := []struct {
 		saved         encoding.Encoding
 		asUTF8, asGBK string
