@@ -107,7 +107,7 @@ func (c *Compensator) fence(ctx context.Context, releases []worker.Case, tally *
 		return Fenced{}
 	}
 	if gate, ok := c.Gate.(*FenceGate); ok {
-		return gate.FenceFor(ctx, releases, tally, released)
+		return gate.fenceFor(ctx, releases, tally, released)
 	}
 	return c.Gate.Fence(ctx, releases, tally)
 }

@@ -52,12 +52,12 @@ type Fenced struct {
 // Fence fences the cases within each scope's budget. The budget is counted from the claims in PostgreSQL,
 // so a restart does not renew it.
 func (g *FenceGate) Fence(ctx context.Context, cases []worker.Case, tally *worker.Tally) Fenced {
-	return g.FenceFor(ctx, cases, tally, nil)
+	return g.fenceFor(ctx, cases, tally, nil)
 }
 
-// FenceFor is [FenceGate.Fence] for a caller that closes givenBack when it has given the units back, and before it
+// fenceFor is [FenceGate.Fence] for a caller that closes givenBack when it has given the units back, and before it
 // fences again. Until then those units are both reserved and fenced, which would inflate the budget.
-func (g *FenceGate) FenceFor(ctx context.Context, cases []worker.Case, tally *worker.Tally, released <-chan struct{}) Fenced {
+func (g *FenceGate) fenceFor(ctx context.Context, cases []worker.Case, tally *worker.Tally, released <-chan struct{}) Fenced {
 	fenced := g.fenceWithinBudget(ctx, cases, tally, released)
 	g.recheckIdentity(ctx, &fenced, tally)
 	return fenced

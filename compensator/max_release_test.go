@@ -83,7 +83,7 @@ func TestUnitsOnTheirWayBackDoNotRaiseTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, page, released := newMassRelease(), cases(scopeA, "lost", 300), make(chan struct{})
 		m.reserved[scopeA], m.results = 6000, won(page...)
-		m.gate.FenceFor(t.Context(), page, worker.NewTally(), released) // the whole budget
+		m.gate.fenceFor(t.Context(), page, worker.NewTally(), released) // the whole budget
 		m.use[scopeA] = ReleaseUse{Fenced: 300}
 		next := make(chan int64)
 		go func() { next <- m.page(t.Context()) }()
@@ -100,7 +100,7 @@ func TestWaitForUnitsOnTheirWayBackEndsWithTheContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, page, tally := newMassRelease(), cases(scopeA, "lost", 300), worker.NewTally()
 		m.reserved[scopeA], m.results = 6000, won(page...)
-		m.gate.FenceFor(t.Context(), page, worker.NewTally(), make(chan struct{})) // never released
+		m.gate.fenceFor(t.Context(), page, worker.NewTally(), make(chan struct{})) // never released
 		m.use[scopeA] = ReleaseUse{Fenced: 300}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

@@ -467,7 +467,7 @@ func TestMistakes(t *testing.T) {
 	if _, err := w.reconciler().Run(t.Context(), Options{Filter: reservation.Selection{Version: &nine}}); !errors.Is(err, ErrNoScope) {
 		t.Errorf("a filter that selects nothing: %v", err)
 	}
-	if _, err := w.reconciler().Run(t.Context(), Options{Checks: []string{"nonsense"}}); !errors.Is(err, ErrUnknownCheck) {
+	if _, err := w.reconciler().Run(t.Context(), Options{Checks: []string{"nonsense"}}); !errors.Is(err, errUnknownCheck) {
 		t.Errorf("an unknown check: %v", err)
 	}
 }

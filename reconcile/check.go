@@ -258,8 +258,8 @@ var advised = sync.OnceValue(func() []Check {
 	return all
 })
 
-// ErrUnknownCheck means that no check has the given name.
-var ErrUnknownCheck = errors.New("unknown check")
+// errUnknownCheck means that no check has the given name.
+var errUnknownCheck = errors.New("unknown check")
 
 // selectChecks finds checks by name. No names means all. Deficits are found by restoring, so they bring
 // lost_reservation along. The checks lack their advice: a run that finds nothing need not load the texts.
@@ -278,7 +278,7 @@ func selectChecks(names []string) ([]Check, error) {
 		if i := slices.IndexFunc(taskKinds, func(c Check) bool { return c.ID == name }); i >= 0 {
 			return nil, &NotACheckError{taskKinds[i]}
 		}
-		return nil, fmt.Errorf("%w %q: there are %s", ErrUnknownCheck, name, strings.Join(known, ", "))
+		return nil, fmt.Errorf("%w %q: there are %s", errUnknownCheck, name, strings.Join(known, ", "))
 	}
 	if slices.Contains(names, CheckDeficit) {
 		names = append(slices.Clone(names), CheckLostReservation)

@@ -133,7 +133,7 @@ const (
 // that state.
 //
 // An unreadable source or a cancelled context gives an incomplete report, not an error. The errors are
-// [ErrUnknownCheck], [ErrNoScope] and [ErrOtherSelection].
+// [errUnknownCheck], [ErrNoScope] and [ErrOtherSelection].
 //
 // If ctx has a deadline, a quick run reads running sales first and the others in turn, and gives each SKU a share of
 // the time for its members. The next run of the same Reconciler continues from there.

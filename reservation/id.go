@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// IDLength is the length of a reservation_id.
-const IDLength = 26
+// idLength is the length of a reservation_id.
+const idLength = 26
 
 var idByte = func() (allowed [256]bool) {
 	for _, c := range "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-" {
@@ -105,7 +105,7 @@ var idEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadd
 func NewID(secret []byte, activityID, skuID, userID, requestID string) string {
 	mac := hmac.New(sha256.New, secret)
 	_, _ = mac.Write([]byte(activityID + "\x00" + skuID + "\x00" + userID + "\x00" + requestID))
-	return idEncoding.EncodeToString(mac.Sum(nil))[:IDLength]
+	return idEncoding.EncodeToString(mac.Sum(nil))[:idLength]
 }
 
 // MessageID is the key of the reservation's order message. It never changes,

@@ -164,9 +164,9 @@ func (b Books) Check() error {
 	return nil
 }
 
-// Over reports whether the version's retention has passed by the clock of one of its
+// over reports whether the version's retention has passed by the clock of one of its
 // nodes: its keys are gone by design.
-func (b Books) Over() bool {
+func (b Books) over() bool {
 	for _, r := range b.Buckets {
 		if r.TimeMS >= b.Version.RetentionUntil.UnixMilli() {
 			return true

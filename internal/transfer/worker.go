@@ -117,7 +117,7 @@ func (r *cycle) judge(b Books) {
 		err = fmt.Errorf("%w: %d units, %+d in transit, %d allocated", errSum, b.Initial(), b.InTransit(), b.Version.Total())
 	}
 	switch {
-	case b.Over(), errors.Is(err, errSum) && b.Closed():
+	case b.over(), errors.Is(err, errSum) && b.Closed():
 	case errors.Is(err, ErrMoving):
 		r.acted = true // the next cycle sees it whole
 	case errors.Is(err, ErrContradictory):

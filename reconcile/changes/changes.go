@@ -12,8 +12,8 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// SchemaVersion is the schema number of [Diff] as JSON.
-const SchemaVersion = 1
+// schemaVersion is the schema number of [Diff] as JSON.
+const schemaVersion = 1
 
 // Diff is what changed from one report to a later one. Findings are the same
 // if check, scope and subject are.
@@ -46,9 +46,9 @@ type Run struct {
 
 // The ways in which a scope differs.
 const (
-	ScopeAdded   = "added"
-	ScopeRemoved = "removed"
-	ScopeChanged = "changed"
+	scopeAdded   = "added"
+	scopeRemoved = "removed"
+	scopeChanged = "changed"
 )
 
 // ScopeDiff is a scope whose numbers or verdict differ.
@@ -75,7 +75,7 @@ type NumberDiff struct {
 // Between returns the changes from before to after.
 func Between(before, after *reconcile.Report) Diff {
 	d := Diff{
-		Schema: SchemaVersion, Old: runOf(before), New: runOf(after),
+		Schema: schemaVersion, Old: runOf(before), New: runOf(after),
 		Appeared: []reconcile.Finding{}, Gone: []reconcile.Finding{}, Persist: []reconcile.Finding{}, Unclear: []reconcile.Finding{}, Truncated: []string{}, Scopes: []ScopeDiff{},
 	}
 	wasOpen := openFindings(before)
@@ -191,12 +191,12 @@ func scopesBetween(before, after []reconcile.ScopeReport) []ScopeDiff {
 	for _, s := range slices.Compact(all) {
 		old, had := was[s]
 		now, has := is[s]
-		d := ScopeDiff{Scope: s, Change: ScopeChanged, Verdict: Changed{old.Verdict, now.Verdict}, Numbers: []NumberDiff{}}
+		d := ScopeDiff{Scope: s, Change: scopeChanged, Verdict: Changed{old.Verdict, now.Verdict}, Numbers: []NumberDiff{}}
 		switch {
 		case !had:
-			d.Change = ScopeAdded
+			d.Change = scopeAdded
 		case !has:
-			d.Change = ScopeRemoved
+			d.Change = scopeRemoved
 		}
 		then, later := old.Numbers(), now.Numbers()
 		for i, n := range later {
@@ -204,7 +204,7 @@ func scopesBetween(before, after []reconcile.ScopeReport) []ScopeDiff {
 				d.Numbers = append(d.Numbers, NumberDiff{n.Name, then[i].Value, n.Value})
 			}
 		}
-		if d.Change != ScopeChanged || old.Verdict != now.Verdict || len(d.Numbers) > 0 {
+		if d.Change != scopeChanged || old.Verdict != now.Verdict || len(d.Numbers) > 0 {
 			diffs = append(diffs, d)
 		}
 	}

@@ -95,7 +95,7 @@ func writeHTML(w io.Writer, r *reconcile.Report, t tally) error {
 		Report: r, Head: markup.HeadWith(""),
 		Verdict: string(r.Verdict), Meaning: t.say(verdictText(r)), Title: t.title(r), Facts: t.facts(r),
 		Language: t.say(texts.Text{EN: string(texts.English), ZH: string(texts.Chinese)}), SalesHeader: SalesHeader(string(t.language)),
-		Charts: charts(r, t), Columns: numbers.titles(t), Omitted: t.omitted, NotMade: notMadeRows(r), Accepted: AcceptedTextsIn(r, t.zone),
+		Charts: charts(r, t), Columns: numbers.titles(t), Omitted: t.omitted, NotMade: notMadeRows(r), Accepted: acceptedTextsIn(r, t.zone),
 		Sales: sales[:min(len(sales), pageRows)], MoreSales: max(len(sales)-pageRows, 0),
 		MoreRows: max(len(r.Scopes)-pageRows, 0), MoreRead: max(len(r.Incomplete)-pageRows, 0),
 	}

@@ -11,10 +11,10 @@ import (
 const acceptedNamed = 20
 
 // AcceptedTexts has a line for each difference that an operator has accepted.
-func AcceptedTexts(r *reconcile.Report) []texts.Text { return AcceptedTextsIn(r, time.UTC) }
+func AcceptedTexts(r *reconcile.Report) []texts.Text { return acceptedTextsIn(r, time.UTC) }
 
-// AcceptedTextsIn is [AcceptedTexts] with its times in a zone.
-func AcceptedTextsIn(r *reconcile.Report, zone *time.Location) (lines []texts.Text) {
+// acceptedTextsIn is [AcceptedTexts] with its times in a zone.
+func acceptedTextsIn(r *reconcile.Report, zone *time.Location) (lines []texts.Text) {
 	for _, a := range r.Accepted[:min(len(r.Accepted), acceptedNamed)] {
 		lines = append(lines, acceptedText(a, zone))
 	}

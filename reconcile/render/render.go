@@ -71,11 +71,11 @@ func WriteInZone(w io.Writer, format, language string, zone *time.Location, r *r
 	if err := buffered.Flush(); err != nil {
 		return fmt.Errorf("write the report as %s: %w", format, err)
 	}
-	return Verify(r)
+	return verify(r)
 }
 
-// Verify proves that summary, findings and verdict of a report agree.
-func Verify(r *reconcile.Report) error {
+// verify proves that summary, findings and verdict of a report agree.
+func verify(r *reconcile.Report) error {
 	rows := map[string]int{}
 	drift := false
 	for _, f := range r.Findings {

@@ -37,7 +37,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	addList(sheet, table.Row{"NOT CHECKED", "WHY"}, slices.Sorted(maps.Keys(r.NotMade)), func(check string) table.Row {
 		return table.Row{check, texts.Label(r.NotMade[check])}
 	})
-	for _, line := range slices.Concat(UnregisteredTexts(r), PresumedTexts(r), AcceptedTextsIn(r, t.zone)) {
+	for _, line := range slices.Concat(UnregisteredTexts(r), PresumedTexts(r), acceptedTextsIn(r, t.zone)) {
 		sheet.Line(line)
 	}
 	for _, line := range overdueTexts(r) {
@@ -87,7 +87,7 @@ func WriteBrief(w io.Writer, language string, width int, r *reconcile.Report) er
 	if sheet.Gap(); len(r.NotMade) > 0 {
 		sheet.Line(texts.Say("report.not_made_count", "n", len(r.NotMade)))
 	}
-	return cmp.Or(finishTable(w, sheet, r, t), Verify(r))
+	return cmp.Or(finishTable(w, sheet, r, t), verify(r))
 }
 
 func addIncomplete(sheet *tabular.Sheet, r *reconcile.Report) {
