@@ -558,7 +558,6 @@ func wantFindings(t *testing.T, r *reconcile.Report, check reconcile.Check, subj
 }
 
 func TestTheTaskOfAnOversoldVersionCountsTheExcessOrders(t *testing.T) {
-	t.Parallel()
 	s := one(t, 1)
 	settled(t, s)
 	s.shrink(20, 0, 20)

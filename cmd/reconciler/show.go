@@ -246,8 +246,8 @@ func explain(v apitypes.Explanation) *page {
 	p.say("", "what happened", v.Story)
 	p.say("next", "the daemon", v.Next.Does)
 	why := v.Next.Why
-	if v.Decision != nil {
-		why = texts.Say("next.row", "why", why, "row", v.Decision.Row)
+	if v.Next.Row != "" {
+		why = texts.Say("next.row", "why", why, "row", v.Next.Row)
 	}
 	p.say("next", "why", why)
 	p.say("next", "when", v.Next.When)

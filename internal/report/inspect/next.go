@@ -17,6 +17,7 @@ import (
 type Next struct {
 	Does     texts.Text   // what
 	Why      texts.Text   // the evidence that it rests on
+	Row      string       // of the decision table; empty if it decides nothing
 	When     texts.Text   // in words
 	At       time.Time    // the earliest time, on the clock of the scope's node; zero: no time is set
 	HeldBack []texts.Text // what keeps it from happening
@@ -31,7 +32,7 @@ func (now situation) next(e Explanation, c config.Config) Next {
 	if e.Against != nil {
 		return now.withTasks(contradicted(e), e)
 	}
-	n := Next{Does: does(e), Why: why(e)}
+	n := Next{Does: does(e), Why: why(e), Row: worker.RowName(e.Action.Row)}
 	job, every := firstWorker(e, c)
 	n.When, n.At = when(e, job, every)
 
@@ -41,6 +42,7 @@ func (now situation) next(e Explanation, c config.Config) Next {
 		if a.Verb == reservation.VerbResend { // the table still says "wait", and this send is not one of the resends
 			e.Action = a
 			n.Does, n.Why = texts.Say("next.send"), why(e)
+			n.Row = worker.RowName(a.Row)
 		}
 		e.Input.Member.ExpiryScoreMS = atMS
 		n.When, n.At = when(e, worker.JobEarlyRecovery, earlyEvery)
