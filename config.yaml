@@ -493,7 +493,8 @@ purge:
   # automatically deletes that sale's older samples, except the newest for each version.
   samples_after: 168h
   # How long the list of buyers who got no order is kept after the sale's retention ends.
-  # The list contains user ids. 0: forever. The sale report's totals are always kept.
+  # The list contains user ids, as do the claims of refusals, which lose them at the same time.
+  # 0: forever. The sale report's totals are always kept.
   buyers_after: 0s
   # Rows scanned or deleted per statement.
   batch: 1000

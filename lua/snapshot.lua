@@ -42,8 +42,11 @@ if meta[2] then
   if not reply[3] then return wrong(KEYS[1]) end
 end
 local stock = redis.call('HMGET', KEYS[2], 'initial', 'available', 'reserved', 'released_total', 'returned_total')
--- Redis loses whole keys, so a stock with only some of its counters is damaged, and not lost.
-if (stock[1] or stock[2] or stock[3]) and not (stock[1] and stock[2] and stock[3]) then return wrong(KEYS[2]) end
+-- Redis loses whole keys, so a stock with only some of its counters is damaged. It counts as lost if it cannot be recounted.
+if (stock[1] or stock[2] or stock[3]) and not (stock[1] and stock[2] and stock[3]) then
+  if meta[1] and meta[1] ~= 'CLOSED' then return wrong(KEYS[2]) end
+  stock = {}
+end
 for i = 1, 4 do
   reply[3 + i] = ''
   if stock[i] then

@@ -35,7 +35,11 @@ if meta[2] then
   if not reply[3] then return wrong(KEYS[1]) end
 end
 local stock = redis.call('HMGET', KEYS[2], 'initial', 'available', 'reserved')
-if (stock[1] or stock[2] or stock[3]) and not (stock[1] and stock[2] and stock[3]) then return wrong(KEYS[2]) end
+-- As in snapshot.lua.
+if (stock[1] or stock[2] or stock[3]) and not (stock[1] and stock[2] and stock[3]) then
+  if meta[1] and meta[1] ~= 'CLOSED' then return wrong(KEYS[2]) end
+  stock = {}
+end
 for i = 1, 3 do
   reply[3 + i] = ''
   if stock[i] then

@@ -100,7 +100,7 @@ evidence. The user id is not printed.`,
 			for _, s := range v.Stories {
 				sheet.Line(texts.Say("labelled", "label", strings.TrimSpace(s.Scope+" "+s.ReservationID), "text", s.Story))
 			}
-			sheet.Line(f.Omission())
+			sheet.Line(f.Omitted)
 			sheet.Line(texts.Sentences(v.Unknown...))
 			p := newPage(texts.Label("user").In(sheet.Language) + " " + v.UserIDHash)
 			for _, m := range v.UserKeys {

@@ -18,7 +18,7 @@ func (a *Auth) Seal(ctx context.Context, value any) (string, error) {
 
 // Unseal opens what [Auth.Seal] has made, and reports whether it could.
 func (a *Auth) Unseal(ctx context.Context, sealed string, value any) bool {
-	return sealed != "" && a.sealer(ctx).Decode(sealedName, sealed, value) == nil
+	return a.sealer(ctx).Decode(sealedName, sealed, value) == nil
 }
 
 func (a *Auth) sealer(ctx context.Context) *securecookie.SecureCookie {

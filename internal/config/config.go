@@ -527,7 +527,8 @@ type Purge struct {
 	// automatically deletes that sale's older samples, except the newest for each version.
 	SamplesAfter time.Duration `yaml:"samples_after"`
 	// How long the list of buyers who got no order is kept after the sale's retention ends.
-	// The list contains user ids. 0: forever. The sale report's totals are always kept.
+	// The list contains user ids, as do the claims of refusals, which lose them at the same time.
+	// 0: forever. The sale report's totals are always kept.
 	BuyersAfter time.Duration `yaml:"buyers_after"`
 	// Rows scanned or deleted per statement.
 	Batch int `yaml:"batch"`

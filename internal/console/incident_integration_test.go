@@ -181,7 +181,7 @@ func TestASearchHasAnAddressWithoutTheUser(t *testing.T) {
 		t.Errorf("the address names the user: %s", address)
 	}
 	reads(t, v.page(address), id)
-	reads(t, v.page(address+"x"), "!"+id)
+	reads(t, v.page(address+"x"), "has expired", "!"+id)
 }
 
 func TestTheSearchNamesAPausedEarlyRecovery(t *testing.T) {

@@ -38,6 +38,7 @@ type search struct {
 	Unknown       []texts.Text // why a buyer's reservations may be in no record
 	Omitted       texts.Text   // how many of a buyer's reservations are not shown
 	OfUser        bool         // so the page must not repeat the id
+	Expired       bool         // the address holds a search that can no longer be read
 	NoSuchUser    bool
 	BuyersSkipped bool // searching them took too long
 
@@ -66,8 +67,13 @@ const maxSearchBytes = 400
 
 // searchByLink shows the search, reservation or request that the address names.
 func (c *Console) searchByLink(w http.ResponseWriter, r *http.Request) error {
-	var typed typedSearch
-	if c.Auth.Unseal(r.Context(), r.URL.Query().Get("search"), &typed) {
+	if sealed := r.URL.Query().Get("search"); sealed != "" {
+		var typed typedSearch
+		if !c.Auth.Unseal(r.Context(), sealed, &typed) {
+			c.render(w, r, http.StatusOK, "search", &search{Expired: true})
+			return nil
+		}
+
 		return c.search(w, r, typed.Kind, typed.ID)
 	}
 	if id := r.URL.Query().Get("request"); id != "" {
@@ -277,7 +283,7 @@ func (c *Console) findUser(ctx context.Context, s *search) error {
 	s.failed(v.Unread...)
 
 	s.Unknown = f.Unknown
-	s.Omitted = f.Omission()
+	s.Omitted = f.Omitted
 	s.OfUser = len(v.Reservations) > 0
 	s.NoSuchUser = errors.Is(err, pgstore.ErrNotFound) && len(f.Unknown) == 0
 	if s.OfUser {

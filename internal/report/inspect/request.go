@@ -33,7 +33,7 @@ type ResultFinding struct {
 // maxExplained bounds one lookup, since each reservation costs a search of RocketMQ.
 const maxExplained = 20
 
-// maxOrders bounds the orders that one lookup lists, the newest first.
+// maxOrders bounds the orders that one lookup reads to count those that it omits.
 const maxOrders = 1000
 
 // Request finds a request's results in Redis and its orders in PostgreSQL.
@@ -47,6 +47,7 @@ func (i *Inspector) Request(ctx context.Context, requestID string, in In) (Reque
 		searched = where
 		i.results(ctx, &f, where, homes)
 	})
+	f.Orders = f.Orders[:min(len(f.Orders), maxExplained)]
 	if len(f.Results)+len(f.Orders)+len(f.Unread) > 0 {
 		return f, nil
 	}

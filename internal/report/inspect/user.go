@@ -21,12 +21,13 @@ type UserFinding struct {
 	Zone         *time.Location        // for the stories of Released
 	Released     []salereport.Purchase // the reservations that ended without an order, the newest first
 	Reservations []Explanation         // of some; each has its story
+	Omitted      texts.Text            // how many have none
 	Unread       []Unread
 	Unknown      []texts.Text // why some of the user's reservations may be in no record
 }
 
-// Omission says how many of the user's reservations have no story. It is zero if all have one.
-func (f UserFinding) Omission() texts.Text {
+// omission says how many of the user's reservations have no story. It is zero if all have one.
+func (f UserFinding) omission() texts.Text {
 	omitted := map[string]bool{}
 	for _, k := range f.UserKeys {
 		omitted[k.ReservationID] = true
@@ -67,6 +68,10 @@ func (i *Inspector) User(ctx context.Context, userID string, in In) (UserFinding
 		i.released(ctx, &f, userID, in, own)
 		f.Unknown = i.lostRecords(ctx, own, &f.Unread)
 	}
+
+	f.Omitted = f.omission()
+	f.Orders = f.Orders[:min(len(f.Orders), maxExplained)]
+
 	if len(f.UserKeys)+len(f.Orders)+len(f.Released) == 0 && len(f.Unread) == 0 {
 		return f, notFound("the user has no reservation in any registered scope, and no order", f.Unknown)
 	}

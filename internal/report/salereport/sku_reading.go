@@ -196,9 +196,9 @@ func (r *Reader) readRebuilds(ctx context.Context, versions []*version) error {
 		return nil
 	}
 
-	rebuiltAt, err := r.Postgres.SaleReports.RebuiltAt(ctx, scopes)
+	rebuilt, err := r.Postgres.SaleReports.RebuiltVersions(ctx, scopes)
 	for _, v := range versions {
-		v.rebuiltAt = rebuiltAt[v.VersionID]
+		v.rebuilt = rebuilt[v.VersionID]
 	}
 
 	return err

@@ -16,14 +16,14 @@ import (
 // version is one version while it is read.
 type version struct {
 	reservation.VersionID
-	sku       *skuReading // nil while it is only checked for being due
-	buckets   []pgstore.RegisteredScope
-	stocks    []redisstore.Snapshot // of each bucket; nil if Redis was not asked
-	away      error                 // Redis did not answer
-	moving    bool                  // units may be on their way to or from a bucket
-	stored    *counted
-	storedAt  *time.Time
-	rebuiltAt time.Time // zero unless Redis has lost a bucket, which was then rebuilt from the orders
+	sku      *skuReading // nil while it is only checked for being due
+	buckets  []pgstore.RegisteredScope
+	stocks   []redisstore.Snapshot // of each bucket; nil if Redis was not asked
+	away     error                 // Redis did not answer
+	moving   bool                  // units may be on their way to or from a bucket
+	stored   *counted
+	storedAt *time.Time
+	rebuilt  bool // Redis has lost a bucket, which was then rebuilt from the orders
 
 	source     Source
 	orders     []pgstore.SaleOrder
@@ -112,7 +112,7 @@ func (v *version) chooseSource() {
 		v.unread = append(v.unread, Unread{reconcile.SourceRedis, v.String(), v.away.Error()})
 	}
 	switch {
-	case v.whole() && !v.storedKnowsMore():
+	case v.whole():
 		v.source = Live
 	case v.stored != nil:
 		v.source = Stored
@@ -126,11 +126,6 @@ func (v *version) chooseSource() {
 			v.unread = append(v.unread, Unread{reconcile.SourceRedis, v.String(), lostBucket})
 		}
 	}
-}
-
-// storedKnowsMore reports whether the report was stored from records that Redis has lost since, and nothing was sold after that.
-func (v *version) storedKnowsMore() bool {
-	return v.stored != nil && v.stored.At.Before(v.rebuiltAt) && !slices.ContainsFunc(v.buckets, v.soldSinceStored)
 }
 
 // conclude completes the count once everything is read.
@@ -153,10 +148,25 @@ func (v *version) conclude(hasPaid bool) {
 	case OrdersOnly:
 		c.forgetRedis()
 	default:
-		if !v.rebuiltAt.IsZero() {
-			c.forgetHistory()
+		if v.rebuilt {
+			v.recoverHistory()
 		}
 	}
+}
+
+// recoverHistory takes what a rebuild cannot bring back from the stored report, unless the version has sold since.
+func (v *version) recoverHistory() {
+	c := &v.counted
+	if v.stored == nil || slices.ContainsFunc(v.buckets, v.soldSinceStored) {
+		c.forgetHistory()
+		return
+	}
+
+	known := v.stored.withOrdersOf(c)
+	c.Buyers.TurnedAway = known.Buyers.TurnedAway
+	c.Daemon = known.Daemon
+	c.WaitsMS = known.WaitsMS
+	c.NotOrdered = known.NotOrdered
 }
 
 // refOf is where the reservation of an order should be.

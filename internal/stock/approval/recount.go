@@ -1,6 +1,7 @@
 package approval
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -239,21 +240,23 @@ func (a *Approver) books(ctx context.Context, scope reservation.Scope) (transfer
 }
 
 // readDamagedSibling enters another bucket with damaged counters in the books, so that two such buckets do not wait for
-// each other. It has no units to spare. If its initial stock is no number, it sells nothing until its own recount, which
-// gives it the expected one. The result is false if more than the counters is damaged.
+// each other. It has no units to spare. Its initial stock must come from Redis, because [checkAllocation] tests the journal
+// against it. The result is false if Redis does not tell it.
 func (a *Approver) readDamagedSibling(ctx context.Context, books transfer.Books, q transfer.Query) bool {
 	markers, markersErr := a.redis.TransferMarkers(ctx, q.Scope, q.Transfers)
 	_, stock, stockErr := a.redis.StockText(ctx, q.Scope)
-	if markersErr != nil || stockErr != nil {
-		return false
-	}
-
-	books.Buckets[q.Scope.Bucket] = transfer.Reading{Markers: markers}
 
 	initial, err := reservation.ParseNumber(stock.Initial)
 	if err != nil {
-		initial = books.Expected(q.Scope.Bucket)
+		available, availableErr := reservation.ParseNumber(stock.Available)
+		reserved, reservedErr := reservation.ParseNumber(stock.Reserved)
+		initial = available + reserved
+		err = cmp.Or(availableErr, reservedErr)
 	}
+	if cmp.Or(markersErr, stockErr, err) != nil {
+		return false
+	}
+
 	books.Buckets[q.Scope.Bucket] = transfer.Reading{Markers: markers, Initial: initial}
 
 	return true

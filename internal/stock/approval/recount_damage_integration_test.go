@@ -3,6 +3,7 @@
 package approval_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/stock/approval"
@@ -38,6 +39,9 @@ func TestAPauseAndARecountWorkWhateverTheCountersHold(t *testing.T) {
 				request := sales.StateRequest{Choice: sales.Choice{ActivityID: s.scope.ActivityID, Version: &s.scope.Version}}
 				request.Actor = "operator"
 				request.Reason = "recount"
+				if _, err := s.daemon.Services.Sales.Close(t.Context(), request); err == nil {
+					t.Fatal("it was closed, so it can never be recounted")
+				}
 				if change, err := s.daemon.Services.Sales.Pause(t.Context(), request); err != nil || len(change.LeftOut) > 0 {
 					t.Fatalf("the pause left out %v: %v", change.LeftOut, err)
 				}
@@ -57,5 +61,19 @@ func TestAPauseAndARecountWorkWhateverTheCountersHold(t *testing.T) {
 				s.wantFindings(reconcile.CheckCancelledHoldsStock)
 			})
 		}
+	}
+}
+
+// A restore has lost the transfer that gave the sibling five of this bucket's units.
+func TestADamagedSiblingStillKeepsARecountWithinTheAllocation(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.sibling(units + 5)
+	s.setStock("initial", units-5, "available", -1)
+	s.redis.HDel(t.Context(), reservation.DefaultKeyspace.Stock(s.scope.VersionID().Scope(1)), "initial")
+	s.pause()
+
+	if p := s.show(s.task(reconcile.CheckInvariantBroken), all).Proposals[0]; !strings.Contains(p.Why.EN, "would have 45 of the 40") {
+		t.Errorf("proposed %s: %s %s", p.Action, p.Does, p.Why)
 	}
 }

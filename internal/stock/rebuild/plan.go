@@ -230,6 +230,8 @@ func (b *Rebuilder) lostVersion(buckets []pgstore.RegisteredScope, snapshots []r
 // obstacle says why a bucket prevents the rebuild of its version, or returns the zero text.
 func (b *Rebuilder) obstacle(bucket pgstore.RegisteredScope, s redisstore.Snapshot) texts.Text {
 	switch condition := stores.ConditionOf(bucket, s); {
+	case s.Err != nil && redisstore.Damaged(s.Err):
+		return texts.Say("rebuild.damaged", "error", s.Err)
 	case s.Err != nil:
 		return texts.Say("rebuild.unreadable", "error", s.Err)
 	case condition == stores.ScopeOver:

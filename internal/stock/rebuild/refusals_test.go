@@ -40,7 +40,7 @@ func TestARefusedSKUDoesNotStopTheOthers(t *testing.T) {
 		"reservations": {says: partly, damage: evict, prepare: func(b buckets) { s.buyer(b[0]).Reserve(t, s.scripts, time.Hour) }},
 		"markers":      {says: partly, damage: evict, prepare: func(b buckets) { s.transfer(b[0], b[1], 1) }},
 		"held":         {says: "scope unhold", prepare: func(b buckets) { s.must(s.Postgres.Registry.HoldScopes(s.ctx, b[:1], "bob", "looking")) }},
-		"sibling":      {says: "cannot be read", prepare: func(b buckets) { s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Stock(b[1]), "available", "many") }},
+		"sibling":      {says: "Delete its damaged key", prepare: func(b buckets) { s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Stock(b[1]), "available", "many") }},
 		"expired": {says: "retention has ended", prepare: func(buckets) {
 			s.exec(`UPDATE seckill.scope SET ends_at = now(), retention_until = now() + interval '59 seconds' WHERE sku_id = 'expired'`)
 		}},

@@ -136,10 +136,10 @@ func (m *Manager) checkRegistered(ctx context.Context, scopes, lost []reservatio
 	return resumed, nil
 }
 
-// preventsChange reports whether a failed read keeps a bucket from taking the state. Damaged numbers never keep a sale
-// from being stopped, because their recount needs that pause.
+// preventsChange reports whether a failed read keeps a bucket from taking the state. Damaged numbers allow only a pause,
+// which their recount needs. A closed bucket could never be recounted.
 func preventsChange(s redisstore.Snapshot, target lua.State) bool {
-	return s.Err != nil && (s.State == stateLost || target == lua.StateActive)
+	return s.Err != nil && (s.State == stateLost || target != lua.StatePaused)
 }
 
 // movable groups the scopes to write by the state that Redis is expected to have, or says

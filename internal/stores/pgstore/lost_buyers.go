@@ -3,7 +3,6 @@ package pgstore
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -12,7 +11,7 @@ import (
 
 // RebuiltActivities lists the activities in which one of the buckets was rebuilt, or is being rebuilt.
 func (s SaleReports) RebuiltActivities(ctx context.Context, scopes []reservation.Scope) ([]string, error) {
-	rebuilt, err := s.RebuiltAt(ctx, scopes)
+	rebuilt, err := s.RebuiltVersions(ctx, scopes)
 
 	var activities []string
 	for version := range rebuilt {
@@ -23,26 +22,21 @@ func (s SaleReports) RebuiltActivities(ctx context.Context, scopes []reservation
 	return slices.Compact(activities), err
 }
 
-// RebuiltAt says when the latest rebuild of each version's buckets began. Versions without one are absent.
-func (s SaleReports) RebuiltAt(ctx context.Context, scopes []reservation.Scope) (map[reservation.VersionID]time.Time, error) {
-	type rebuild struct {
-		Tag string
-		At  time.Time
-	}
-
+// RebuiltVersions returns the versions of those buckets that were lost and rebuilt.
+func (s SaleReports) RebuiltVersions(ctx context.Context, scopes []reservation.Scope) (map[reservation.VersionID]bool, error) {
 	parts := splitScopes(scopes)
-	rebuilds, err := collect(ctx, s, "list the rebuilt buckets", pgx.RowToStructByPos[rebuild], `
-		SELECT scope, at FROM seckill.audit_log
-		WHERE `+auditActivity+` = ANY (ARRAY(SELECT DISTINCT left(unnest($1::text[]), 128))) AND action = 'rebuild_started' AND scope = ANY ($2) ORDER BY at`,
+	tags, err := collect(ctx, s, "list the rebuilt buckets", pgx.RowTo[string], `
+		SELECT DISTINCT scope FROM seckill.audit_log
+		WHERE `+auditActivity+` = ANY (ARRAY(SELECT DISTINCT left(unnest($1::text[]), 128))) AND action = 'rebuild_started' AND scope = ANY ($2)`,
 		parts.activities, parts.tags)
 
-	latest := map[reservation.VersionID]time.Time{}
-	for _, r := range rebuilds {
-		scope, _ := reservation.ParseTag(r.Tag) // it is one of the given scopes
-		latest[scope.VersionID()] = r.At
+	rebuilt := map[reservation.VersionID]bool{}
+	for _, tag := range tags {
+		scope, _ := reservation.ParseTag(tag) // it is one of the given scopes
+		rebuilt[scope.VersionID()] = true
 	}
 
-	return latest, err
+	return rebuilt, err
 }
 
 // UnorderedClaimsOfUser lists the claims that exclude an order and name the user, in the versions of the user's buckets.

@@ -163,7 +163,7 @@ func (s *Store) Snapshots(ctx context.Context, scopes []reservation.Scope) []Sna
 }
 
 // SnapshotsWithStates is [Store.Snapshots], but a scope with damaged numbers has its State beside its error, unless
-// that is unreadable too. Stopping a sale needs nothing else.
+// that is unreadable too. A pause needs nothing else.
 func (s *Store) SnapshotsWithStates(ctx context.Context, scopes []reservation.Scope) []Snapshot {
 	snapshots := s.Snapshots(ctx, scopes)
 

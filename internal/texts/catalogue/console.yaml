@@ -1626,6 +1626,9 @@ search:
 search_buyers:
   en: Search for an order, request or user with this id
   zh: 按此编号查找订单、请求或用户
+search_expired:
+  en: This search has expired. Enter the id again.
+  zh: 这次查找已过期，请重新输入编号。
 search_matched:
   en: Matched as
   zh: 匹配类型

@@ -489,9 +489,9 @@ invariant_broken:
     zh: 库存账目不平
   means:
     en: >-
-      In Redis, `initial` does not equal `available` plus `reserved`. All purchases and releases in this bucket are
-      rejected. The usual cause is a manual edit of the stock.
-    zh: Redis 中 `initial` 不等于 `available` 与 `reserved` 之和，该桶的下单和释放全部被拒绝。常见原因是有人手工改了库存。
+      In Redis, `initial` does not equal `available` plus `reserved`, or one of them is missing or not a count. All purchases
+      and releases in this bucket are rejected. The usual cause is a manual edit of the stock.
+    zh: Redis 中 `initial` 不等于 `available` 与 `reserved` 之和，或其中某项缺失、不是有效数字，该桶的下单和释放全部被拒绝。常见原因是有人手工改了库存。
   pause_step: 1
   steps:
     - en: 'Pause the bucket so that it can be recounted: `reconciler scope pause {bucket}`.'

@@ -1178,6 +1178,9 @@ rebuild.others_lost:
   en: '{n} other activities are still lost, such as {activity}, and their buyers cannot buy. Rebuild each: `reconciler task list --kind config_missing`'
   one: 'Activity {activity} is still lost, and its buyers cannot buy. Rebuild it too: `reconciler task list --kind config_missing`'
   zh: '另有 {n} 个活动仍未恢复（如 {activity}），其用户无法购买。请逐一重建：`reconciler task list --kind config_missing`'
+rebuild.damaged:
+  en: 'Another bucket of this version is damaged, and cannot be recounted beside a lost one. Delete its damaged key in Redis, and approve again, which rebuilds it too: {error}'
+  zh: '该版本的另一个库存桶已损坏，在有桶丢失时无法重新盘点。请在 Redis 中删除其损坏的键，再次批准即可一并重建：{error}'
 rebuild.interrupted:
   en: An earlier rebuild was interrupted, or could not finish. Approving continues it.
   zh: 之前的重建被中断或未能完成，批准后将继续。
@@ -1978,7 +1981,7 @@ resume.lifts:
   en: 'SKU {sku} goes on sale again. {why}'
   zh: SKU {sku} 将恢复售卖。{why}
 left_out.damaged:
-  en: Its counters in Redis are damaged, so it cannot sell. Run `reconciler reconcile {flags}`, and approve the recount that its task proposes.
+  en: 'Its counters in Redis are damaged, so it sells nothing. Recount it first: run `reconciler reconcile {flags}`, and follow the task that opens.'
   zh: 它在 Redis 中的计数已损坏，无法售卖。请执行 `reconciler reconcile {flags}`，再批准相应任务提出的重新盘点。
 left_out.unread:
   en: 'It cannot be read, and may be unchanged. Try again once Redis is reachable: {error}'

@@ -94,6 +94,9 @@ func (s *Statement) completeness(a *salereport.Report) (books texts.Text, mood s
 	}
 	if n := a.Total.Buyers.Archived; n > 0 {
 		books = texts.Sentences(books, texts.Say("account.lead_archived", "n", s.number(n)))
+		if mood == "good" && a.Verdict != reconcile.VerdictConsistent { // the view may only hide them
+			mood = "warn"
+		}
 	}
 	if !loss.IsZero() {
 		books = texts.Sentences(books, loss)
