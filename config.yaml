@@ -145,6 +145,9 @@ rocketmq:
   # Consumer group that the daemon uses to read. It commits no offsets. Never use the order
   # consumer's group.
   reader_group: TOOLS_CONSUMER
+  # Instance id of a managed service that expects it in every request (namespaceV2 in Java's
+  # client); empty for none. It is not added to the names of topics and groups.
+  namespace: ""
   # Access key for the brokers' ACL; empty for none.
   access_key: ""
   # Secret key for that access key.

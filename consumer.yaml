@@ -5,7 +5,8 @@
 # The built-in order consumer, `reconciler consume`. See docs/reference/consumer.md.
 consumer:
   # Connection string of your own login that inserts orders. Required. The login needs the
-  # role seckill_consumer. A pooler in transaction mode works.
+  # role seckill_consumer. A pooler in transaction mode works. If your tables have columns
+  # without a time zone, add the zone of your own sessions, as in ?timezone=Asia/Shanghai.
   # To read it from a file, set postgres_url_file instead.
   postgres_url: ""
   # Your SQL function that creates an order from a jsonb message. Add its schema if that is
@@ -39,11 +40,17 @@ rocketmq:
   # [10001, 10002], topic: spring, consumer_group: spring-orders, tag: ORDER}]. Omitted
   # fields default to the settings above.
   routes: []
+  # Instance id of a managed service that expects it in every request (namespaceV2 in Java's
+  # client); empty for none. It is not added to the names of topics and groups.
+  namespace: ""
   # Access key for the brokers' ACL; empty for none.
   access_key: ""
   # Secret key for that access key.
   # To read it from a file, set secret_key_file instead.
   secret_key: ""
+  # TLS for connections to name servers and brokers. Certificates are verified for both
+  # reading and sending.
+  tls:
   # Connection timeout.
   dial_timeout: 1s
 

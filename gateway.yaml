@@ -124,6 +124,9 @@ rocketmq:
   routes: []
   # Producer group that the daemon uses to send.
   producer_group: seckill-reconciler
+  # Instance id of a managed service that expects it in every request (namespaceV2 in Java's
+  # client); empty for none. It is not added to the names of topics and groups.
+  namespace: ""
   # Access key for the brokers' ACL; empty for none.
   access_key: ""
   # Secret key for that access key.

@@ -34,6 +34,7 @@ GRANT EXECUTE ON ROUTINE seckill.place_order(jsonb,text) TO seckill_consumer;
 GRANT EXECUTE ON ROUTINE seckill.place_order_claim(jsonb) TO seckill_consumer;
 GRANT EXECUTE ON ROUTINE seckill.place_order_confirm(text) TO seckill_consumer;
 GRANT EXECUTE ON ROUTINE seckill.place_order_reject(jsonb,text) TO seckill_consumer;
+GRANT EXECUTE ON ROUTINE seckill.place_order_within(jsonb,text,integer) TO seckill_consumer;
 GRANT EXECUTE ON ROUTINE seckill.placeholders() TO PUBLIC;
 GRANT EXECUTE ON ROUTINE seckill.plan_claims(timestamp with time zone,text,integer) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.purge_claims(timestamp with time zone,text,integer) TO seckill_daemon, seckill_operator;

@@ -925,6 +925,37 @@ EXCEPTION WHEN assert_failure THEN
     RETURN seckill.place_order_reject(message, reason);
 END $$;
 
+-- place_order() with a lock timeout that decides no purchase: a call that lasts long enough for it to fire is undone.
+-- A stricter timeout of the shop's stays in force.
+-- In force since 00750_place_order_within.sql.
+CREATE FUNCTION seckill.place_order_within(message jsonb, function_name text, lock_wait_ms integer) RETURNS text
+LANGUAGE plpgsql VOLATILE AS $$
+DECLARE
+    began     CONSTANT timestamptz := clock_timestamp();
+    lock_wait CONSTANT interval := lock_wait_ms * interval '1 ms';
+    shops     CONSTANT interval := current_setting('lock_timeout');
+    setting   text; -- an assignment costs less than PERFORM
+    result    text;
+BEGIN
+    IF shops NOT BETWEEN '1 ms' AND lock_wait THEN
+        setting := set_config('lock_timeout', lock_wait_ms::text, true);
+    END IF;
+
+    result := seckill.place_order(message, function_name);
+
+    -- Deferred constraints wait while the stock row is held, so they get a second at most.
+    IF lock_wait > '1 s' AND shops NOT BETWEEN '1 ms' AND '1 s' THEN
+        setting := set_config('lock_timeout', '1s', true);
+    END IF;
+    SET CONSTRAINTS ALL IMMEDIATE;
+
+    IF result IN ('ordered', 'refused') AND clock_timestamp() - began >= lock_wait THEN
+        RAISE EXCEPTION 'the call has outlasted its lock timeout of % ms, so the consumer repeats it with a longer one', lock_wait_ms
+            USING ERRCODE = 'SK104', DETAIL = round(1000 * extract(epoch FROM clock_timestamp() - began)) || 'ms';
+    END IF;
+    RETURN result;
+END $$;
+
 -- ======== The order trigger ========
 
 -- Runs on every order table, as its owner's trigger but with our rights: a

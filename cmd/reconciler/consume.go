@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"os/signal"
@@ -39,45 +38,17 @@ func (a *app) consume(cmd *cobra.Command) error {
 	a.outliveLogReader()
 	a.configSearch = config.ConsumerFiles
 
-	loaded, err := a.consumerSettings(cmd)
+	loaded, err := a.settings(cmd)
 	if err != nil {
 		return err
 	}
 
-	run := consumer.Run
-	if consumer.Rejoins() {
-		run = consumer.Rejoin
-	}
-
 	manager := systemd.New(slog.Default())
 
-	err = run(cmd.Context(), loaded.Config, func() { manager.Ready("started") })
-	if errors.Is(err, consumer.ErrMustLeave) {
-		if cmd.Context().Err() != nil {
-			return nil //nolint:nilerr // A signal has come meanwhile, and an exit leaves the group too.
-		}
-
-		err = consumer.ReplaceProcess(loaded.Config)
-	}
-
+	err = consumer.Run(cmd.Context(), loaded.Config, func() { manager.Ready("started") })
 	if err != nil {
 		return &verdict{exitFailed, fmt.Errorf("the consumer cannot start:\n%w", err)}
 	}
 
 	return nil
-}
-
-// consumerSettings are those of the process that this one has replaced, if there was one. They cannot be read again: a
-// pipe is empty by now, and a file may be half edited.
-func (a *app) consumerSettings(cmd *cobra.Command) (config.Loaded, error) {
-	loaded, inherited, err := consumer.TakeOver()
-
-	switch {
-	case err != nil:
-		return config.Loaded{}, &verdict{exitFailed, fmt.Errorf("the consumer cannot rejoin its group, so restart it: %w", err)}
-	case inherited:
-		return loaded, a.use(loaded)
-	default:
-		return a.settings(cmd)
-	}
 }

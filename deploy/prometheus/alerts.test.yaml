@@ -946,6 +946,29 @@ tests:
             exp_annotations:
               summary: 'Gateways have different keys or send different order messages'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewaysDiffer.md
+  - name: a consumer is not ready, and then hands messages back once and for long
+    interval: 1m
+    input_series:
+      - {series: 'seckill_consume_ready{instance="c1"}', values: '0 1 0x3 1x20'}
+      - {series: 'seckill_consume_messages_total{instance="c1",outcome="retry"}', values: '0x4 50x9 60+10x10'}
+      - {series: 'seckill_consume_messages_total{instance="c1",outcome="ordered"}', values: '0+100x25'}
+    alert_rule_test:
+      - {alertname: SeckillConsumerNotReady, eval_time: 3m, exp_alerts: []}
+      - alertname: SeckillConsumerNotReady
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: c1}
+            exp_annotations:
+              summary: 'Consumer c1 cannot place orders'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillConsumerNotReady.md
+      - {alertname: SeckillConsumerRetries, eval_time: 8m, exp_alerts: []}
+      - alertname: SeckillConsumerRetries
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: 'Consumers keep handing order messages back to RocketMQ'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillConsumerRetries.md
   - name: a refused reload is corrected
     interval: 1m
     input_series:

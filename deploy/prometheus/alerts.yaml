@@ -495,3 +495,22 @@ groups:
         annotations:
           summary: 'Gateway {{ $labels.instance }} has refused its new settings'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayReloadRefused.md
+  - name: seckill-consumer
+    rules:
+      - alert: SeckillConsumerNotReady
+        expr: 'seckill_consume_ready == 0'
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Consumer {{ $labels.instance }} cannot place orders'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillConsumerNotReady.md
+      - alert: SeckillConsumerRetries
+        # One burst stays in the window for two minutes, so it does not fire.
+        expr: 'sum by (cluster, namespace, job, env, environment, installation) (increase(seckill_consume_messages_total{outcome="retry"}[2m])) > 0'
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Consumers keep handing order messages back to RocketMQ'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillConsumerRetries.md

@@ -290,6 +290,9 @@ type RocketMQ struct {
 	// Consumer group that the daemon uses to read. It commits no offsets. Never use the order
 	// consumer's group.
 	ReaderGroup string `yaml:"reader_group"`
+	// Instance id of a managed service that expects it in every request (namespaceV2 in Java's
+	// client); empty for none. It is not added to the names of topics and groups.
+	Namespace string `yaml:"namespace"`
 	// Access key for the brokers' ACL; empty for none.
 	AccessKey string `yaml:"access_key"`
 	// Secret key for that access key.

@@ -14,10 +14,14 @@ import (
 // ConsumerFiles are the built-in consumer's [DefaultFiles]. Its login writes orders, so it has a folder of its own.
 var ConsumerFiles = []string{"consumer.yaml", "/etc/reconciler-consumer/consumer.yaml"}
 
+// ConsumerSessionName is the application_name of the built-in consumer.
+const ConsumerSessionName = "reconciler consume"
+
 // Consumer is the built-in order consumer.
 type Consumer struct {
 	// Connection string of your own login that inserts orders. Required. The login needs the
-	// role seckill_consumer. A pooler in transaction mode works.
+	// role seckill_consumer. A pooler in transaction mode works. If your tables have columns
+	// without a time zone, add the zone of your own sessions, as in ?timezone=Asia/Shanghai.
 	PostgresURL string `yaml:"postgres_url" secret:"connection"`
 	// Your SQL function that creates an order from a jsonb message. Add its schema if that is
 	// not on the login's search path.
@@ -29,8 +33,7 @@ type Consumer struct {
 	MetricsListen string `yaml:"metrics_listen"`
 }
 
-// MaxConsumerConnections bounds consumer.connections.
-const MaxConsumerConnections = 256
+const maxConsumerConnections = 256
 
 // ValidateConsumer reports what the built-in consumer needs beyond [Config.Validate].
 func (c Config) ValidateConsumer() error {
@@ -42,13 +45,9 @@ func (c Config) ValidateConsumer() error {
 	return errors.Join(append(k.errs, c.RocketMQ.Consumable())...)
 }
 
-// Consumable reports why the built-in consumer cannot work with these brokers and messages.
+// Consumable reports why the built-in consumer cannot work with these messages.
 func (r RocketMQ) Consumable() error {
 	k := &checker{}
-	if r.TLS.Enabled {
-		k.failf("rocketmq.tls", "is enabled, but RocketMQ's Go client verifies no certificate: call seckill.place_order from a consumer of your own")
-	}
-
 	if !hasReservationID(cmp.Or(r.Body, reservation.DefaultBody)) {
 		k.failf("rocketmq.body", `lacks a top-level "reservation_id":"${reservation_id}", so no message could become an order: add it here and in the gateway`)
 	}
@@ -77,8 +76,8 @@ func (k *checker) consumer(c Consumer) {
 		k.failf("consumer.function", "is empty: name your function, such as create_order")
 	}
 
-	if c.Connections < 1 || c.Connections > MaxConsumerConnections {
-		k.failf("consumer.connections", "%d is not from 1 to %d", c.Connections, MaxConsumerConnections)
+	if c.Connections < 1 || c.Connections > maxConsumerConnections {
+		k.failf("consumer.connections", "%d is not from 1 to %d", c.Connections, maxConsumerConnections)
 	}
 
 	if _, _, err := splitHostPort(c.MetricsListen); c.MetricsListen != "" && err != nil {

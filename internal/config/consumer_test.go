@@ -14,7 +14,7 @@ func generateConsumer(t *testing.T) []byte {
 	t.Helper()
 
 	listed := strings.Fields(`rocketmq rocketmq.name_servers rocketmq.topic rocketmq.consumer_group rocketmq.tag rocketmq.body rocketmq.routes
-		rocketmq.access_key rocketmq.secret_key rocketmq.dial_timeout log log.level log.format`)
+		rocketmq.namespace rocketmq.access_key rocketmq.secret_key rocketmq.tls rocketmq.dial_timeout log log.level log.format`)
 
 	var text bytes.Buffer
 
@@ -41,7 +41,6 @@ func TestConsumerSettings(t *testing.T) {
 		"CONSUMER_FUNCTION=":           "consumer.function",
 		"CONSUMER_CONNECTIONS=0":       "consumer.connections",
 		"CONSUMER_CONNECTIONS=257":     "consumer.connections",
-		"ROCKETMQ_TLS_ENABLED=true":    "verifies no certificate",
 
 		`ROCKETMQ_BODY={"bucket":${bucket_id}, "reservation_id" : "${reservation_id}"}`: "",
 		`ROCKETMQ_BODY={"order":{"reservation_id":"${reservation_id}"}}`:                "top-level",

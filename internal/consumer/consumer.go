@@ -2,8 +2,8 @@
 // decision, and acknowledges the message once that call has committed.
 //
 // consumer.go joins and leaves the groups. scheduler.go decides which message is called next. copies.go remembers the
-// failed ones, and repeats.go finds room for them. orders.go makes a call, and waits out an outage. status.go reports.
-// replace.go starts the process again after it has left.
+// failed ones. calls.go finds room for a call and learns from its result, and lock_waits.go says how long it may wait.
+// orders.go makes a call, and waits out an outage. status.go reports.
 package consumer
 
 import (
@@ -21,21 +21,13 @@ import (
 
 const (
 	checkInterval = time.Second
-	// offsetInterval is shorter than the library's five seconds, because the daemon's evidence waits for the offsets.
-	offsetInterval = time.Second
-	// offsetDelay gives the library time to advance an offset, which it does after the handler has returned.
-	offsetDelay = 100 * time.Millisecond
-	// stopTimeout limits the wait for running orders, and then the wait for the brokers.
+	// stopTimeout limits the wait for running orders.
 	stopTimeout = 5 * time.Second
 	// joinGrace is how long a new member may wait for its queues before that is logged.
 	joinGrace = 5 * time.Second
 	// setupGrace lets a deployment drop and create the shop's function without the consumer leaving its groups.
 	setupGrace = 15 * time.Second
 )
-
-// ErrMustLeave ends a consumer whose login, function or grant stays broken. As a member, it would keep its queues from
-// its peers and pass for a working consumer. The caller must call [ReplaceProcess], and then run [Rejoin].
-var ErrMustLeave = errors.New("the consumer must leave its group")
 
 type consumer struct {
 	orders    *orders
@@ -45,18 +37,8 @@ type consumer struct {
 }
 
 // Run consumes until ctx ends. It waits for services that are down, and fails if only an operator can help. It calls
-// started once the first checks have found no such fault. The process must exit afterwards: see [rocketmq.Member].
+// started once the first checks have found no such fault.
 func Run(ctx context.Context, settings config.Config, started func()) error {
-	return run(ctx, settings, started, errSetup, rocketmq.ErrUnsafeGroup)
-}
-
-// Rejoin is [Run] after [ErrMustLeave]. It also waits for the repair of the login, function or grant.
-func Rejoin(ctx context.Context, settings config.Config, started func()) error {
-	return run(ctx, settings, started, rocketmq.ErrUnsafeGroup)
-}
-
-// run ends at once if the first checks find one of the fatal errors.
-func run(ctx context.Context, settings config.Config, started func(), fatal ...error) error {
 	if err := settings.ValidateConsumer(); err != nil {
 		return err
 	}
@@ -72,37 +54,22 @@ func run(ctx context.Context, settings config.Config, started func(), fatal ...e
 	}
 	defer orders.close()
 
-	working, stopWorking := context.WithCancel(ctx)
-	defer stopWorking()
+	c := &consumer{orders: orders, members: rocketmq.NewMembers(settings.RocketMQ), status: status}
+	started = sync.OnceFunc(started)
+	fatal := []error{errSetup, rocketmq.ErrUnsafeGroup}
 
-	c := &consumer{
-		orders: orders, scheduler: newScheduler(working, settings.Consumer.Connections, orders, status),
-		members: rocketmq.NewMembers(settings.RocketMQ), status: status,
+	for {
+		if err := c.awaitServices(ctx, started, fatal); err != nil || ctx.Err() != nil {
+			return err
+		}
+
+		c.consume(ctx, settings.Consumer.Connections)
+
+		fatal = []error{rocketmq.ErrUnsafeGroup} // A consumer that has worked waits for the repair of its setup.
 	}
-
-	if err := c.awaitServices(ctx, sync.OnceFunc(started), fatal); err != nil || ctx.Err() != nil {
-		return err
-	}
-
-	if err := c.join(working); err != nil {
-		return err
-	}
-
-	go func() {
-		c.watch(working)
-		stopWorking()
-	}()
-
-	<-working.Done()
-	c.stop()
-
-	if ctx.Err() == nil {
-		return ErrMustLeave
-	}
-
-	return nil
 }
 
+// awaitServices ends at once if the checks find one of the fatal errors.
 func (c *consumer) awaitServices(ctx context.Context, started func(), fatal []error) error {
 	for ctx.Err() == nil {
 		err := c.orders.check(ctx)
@@ -127,22 +94,20 @@ func (c *consumer) awaitServices(ctx context.Context, started func(), fatal []er
 	return nil //nolint:nilerr // A stop during the wait is no failure.
 }
 
-func (c *consumer) join(ctx context.Context) error {
-	handle := func(body []byte, redelivered bool) bool { return <-c.scheduler.deliver(string(body), redelivered) }
+// consume leaves the groups when ctx ends, or when the login, function or grant stays broken. As a member, it would then
+// keep its queues from its peers and pass for a working consumer.
+func (c *consumer) consume(ctx context.Context, connections int) {
+	working, stopWorking := context.WithCancel(ctx)
+	scheduler := newScheduler(working, connections, c.orders, c.status)
+	c.scheduler = scheduler
 
 	for _, member := range c.members {
-		if err := member.Join(handle); err != nil {
-			return err
-		}
-
-		go func() {
-			for sleep(ctx, offsetInterval) {
-				member.StoreOffsets()
-			}
-		}()
+		member.Join(func(d *rocketmq.Delivery) { scheduler.deliver(d.Body, d.Redelivered, d) })
 	}
 
-	return nil
+	c.watch(working)
+	stopWorking()
+	c.stop()
 }
 
 // watch reports the consumer's health until ctx ends, or until the consumer must leave its groups.
@@ -154,13 +119,14 @@ func (c *consumer) watch(ctx context.Context) {
 	for sleep(ctx, checkInterval) {
 		err := c.orders.check(ctx)
 		if broken.lasts(err, c.status.commits.Load(), time.Now()) {
+			c.status.report(err)
 			slog.Error("consumer leaves its group, so that other instances get its queues. It rejoins after the repair; if you change its settings, restart it", "error", err)
 			return
 		}
 
 		err = cmp.Or(err, c.scheduler.checkProgress(), c.status.checkFailures())
 		for _, member := range c.members {
-			err = errors.Join(err, member.Check(ctx))
+			err = errors.Join(err, member.Check())
 		}
 
 		if err == nil {
@@ -200,20 +166,18 @@ func (b *brokenSetup) lasts(checked error, commits int64, now time.Time) bool {
 func (c *consumer) stop() {
 	slog.Info("consumer is stopping")
 
-	drained := finishes(c.scheduler.drain)
-
-	time.Sleep(offsetDelay)
-
-	stored := finishes(func() {
-		for _, member := range c.members {
-			member.StoreOffsets()
-			member.Refresh()
-		}
-	})
-
-	if !drained || !stored {
-		slog.Warn("PostgreSQL or RocketMQ did not answer in time. Unfinished messages will be delivered again")
+	if !finishes(c.scheduler.drain) {
+		slog.Warn("PostgreSQL did not answer in time. Unfinished messages will be delivered again")
 	}
+
+	var leaving sync.WaitGroup
+
+	for _, member := range c.members {
+		leaving.Go(member.Leave)
+	}
+
+	leaving.Wait()
+	c.orders.awaitsBackfill.Store(false) // Only a call could correct it, and none is made before a check has passed.
 }
 
 // finishes reports whether work has ended within [stopTimeout].

@@ -24,20 +24,24 @@ import (
 var (
 	rounds       = flag.Int("rounds", 5, "turns of pgbench and the consumer")
 	ordersInTurn = flag.Int("orders", 8000, "orders in each turn")
-	backlog      = flag.Int("backlog", 100_000, "messages that wait while the memory is measured")
+	backlog      = flag.Int("backlog", 1_000_000, "messages that wait while the memory is measured")
 )
 
 const (
 	minShareOfPgbench = 0.8
-	maxMemoryMiB      = 256
+	maxMemoryMiB      = 100
 )
 
-// pgbenchScript numbers its buyers as the messages do, so that both append to the indexes.
+// pgbenchScript has the consumer's statements, and prepares none either. It numbers its buyers as the messages do, so that
+// both append to the indexes.
 const pgbenchScript = `\set turn :turn + 1
 \set buyer :turn * 1000 + :client_id
-SELECT seckill.place_order(jsonb_build_object('schema_version', 1, 'message_id', id, 'reservation_id', id, 'request_id', id, 'activity_id', '1', 'sku_id', '1',
-	'user_id', buyer, 'activity_version', 1, 'bucket_id', 0, 'reserved_at_ms', 1790000000000), 'create_order')
+\startpipeline
+SELECT set_config('statement_timeout', '30s', true) WHERE current_setting('statement_timeout')::interval NOT BETWEEN '1ms' AND '30s';
+SELECT seckill.place_order_within(jsonb_build_object('schema_version', 1, 'message_id', id, 'reservation_id', id, 'request_id', id, 'activity_id', '1', 'sku_id', '1',
+	'user_id', buyer, 'activity_version', 1, 'bucket_id', 0, 'reserved_at_ms', 1790000000000), 'create_order', 30000)
 FROM (SELECT buyer, 'P' || lpad(buyer, 25, '0') AS id FROM (SELECT CAST(:buyer AS text) AS buyer) AS b) AS m;
+\endpipeline
 `
 
 // TestBenchConsumer orders from one stock row, with 1 ms of latency to a PostgreSQL that flushes its commits.
@@ -84,7 +88,7 @@ func (s *shop) ordersPerSecond(turn func()) float64 {
 
 func (s *shop) runPgbench(url string, round int) {
 	clients := config.Default().Consumer.Connections
-	cmd := exec.Command(filepath.Join(s.stack.PostgresPrograms(), "pgbench"), "--no-vacuum", "--protocol=prepared", "--file=-",
+	cmd := exec.Command(filepath.Join(s.stack.PostgresPrograms(), "pgbench"), "--no-vacuum", "--protocol=extended", "--file=-",
 		fmt.Sprint("--client=", clients), fmt.Sprint("--transactions=", *ordersInTurn/clients), fmt.Sprint("--define=turn=", round*(*ordersInTurn)), url)
 	cmd.Stdin = strings.NewReader(pgbenchScript)
 

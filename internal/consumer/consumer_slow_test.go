@@ -127,6 +127,41 @@ func TestSlowCallsThatTimeOutLeaveNoSessions(t *testing.T) {
 	}
 }
 
+func TestSlowAColumnWithoutATimeZoneIsPointedOut(t *testing.T) {
+	t.Parallel()
+
+	s := openShop(t, stacktest.Shared(t))
+	login := s.parsedLogin()
+
+	planAsks := func(dir string) bool {
+		return strings.Contains(s.succeeds(s.command(nil, "adopt", "plan", dir, "--consumer", login.User.Username())), "without a time zone")
+	}
+	doctorWarns := func() bool {
+		out, _ := s.command(nil, "doctor").CombinedOutput() // A finding changes the exit status.
+		return strings.Contains(string(out), "consumer-time-zone")
+	}
+
+	p := s.startReady()
+	if planAsks("before") || doctorWarns() {
+		t.Error("all columns have a time zone, but the plan or doctor asks for one")
+	}
+
+	s.exec(`ALTER TABLE orders ADD local_time timestamp DEFAULT now()`)
+	if !planAsks("after") || !doctorWarns() {
+		t.Error("the plan or doctor is silent about a column without a time zone")
+	}
+
+	p.terminate()
+
+	s.startReady("CONSUMER_POSTGRES_URL=" + stacktest.PgBouncer(t, s.loginURL, "pool_mode = transaction") + "&timezone=Asia/Shanghai")
+	s.awaitOutcomes(s.send(stocked, 1))
+	stacktest.Await(t, "doctor no longer warns", func() bool { return !doctorWarns() })
+
+	if !saletest.Value[bool](t, s.db, `SELECT local_time = created_at AT TIME ZONE 'Asia/Shanghai' FROM orders`) {
+		t.Error("the order does not have Shanghai's time")
+	}
+}
+
 func TestSlowAConsumerIsAddedToAnInstallation(t *testing.T) {
 	t.Parallel()
 

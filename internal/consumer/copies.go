@@ -24,6 +24,8 @@ const (
 	repeatsPerCommit = 3
 	// maxUnusedPace limits the burst after a quiet time.
 	maxUnusedPace = 4 * repeatInterval
+	// maxPassedOver is how many copies that are not due yet may stand before one that is.
+	maxPassedOver = 16
 )
 
 // messageCopy is a failed message that RocketMQ has too, so losing it only delays the buyer.
@@ -32,10 +34,16 @@ type messageCopy struct {
 	sku      *sku
 	queued   *list.Element // in sku.copies; nil during its call
 	timedOut bool          // in its last call
+	overran  time.Duration // how long that took, if it was undone for that
+
+	hadPatience bool // a patient repeat has begun
 
 	pause            time.Duration
 	dueAt, expiresAt time.Time
 }
+
+// isPaced is false once the lock that the copy has waited for is gone, because its repeat will probably commit.
+func (c *messageCopy) isPaced() bool { return !c.timedOut || c.sku.blocked }
 
 // copies is the bounded memory of failed messages. It says when each may be repeated.
 type copies struct {
@@ -48,11 +56,15 @@ func newCopies() copies { return copies{byBody: map[string]*messageCopy{}} }
 
 func (m *copies) has(body string) bool { return m.byBody[body] != nil }
 
+func (m *copies) awaitsPatience(body string) bool {
+	return m.has(body) && !m.byBody[body].hadPatience
+}
+
 // keep puts a new copy first, because it is more likely to succeed than those that have failed before.
-func (m *copies) keep(k *sku, body string, timedOut bool) {
+func (m *copies) keep(k *sku, body string, err error) {
 	c := m.byBody[body]
 	if c == nil {
-		c = &messageCopy{body: body, sku: k, timedOut: timedOut, pause: minRepeatPause}
+		c = &messageCopy{body: body, sku: k, timedOut: timedOut(err), overran: overrunOf(err), pause: minRepeatPause}
 		c.queued = k.copies.PushFront(c)
 		m.byBody[body] = c
 		m.bytes += len(body) + copyOverhead
@@ -89,15 +101,20 @@ func (m *copies) forget(body string) {
 
 // due returns the SKU's next copy if it may be repeated now, and forgets the expired ones before it.
 func (m *copies) due(k *sku) *messageCopy {
-	for k.copies.Len() > 0 {
-		c := copyAt(k.copies.Front())
+	next := k.copies.Front()
+
+	for passed := 0; next != nil && passed <= maxPassedOver; {
+		c := copyAt(next)
 		now := time.Now()
+		next = next.Next()
 
 		switch {
 		case now.After(c.expiresAt):
 			m.forget(c.body)
-		case now.Before(c.dueAt) || now.Before(m.nextRepeatAt):
+		case c.isPaced() && now.Before(m.nextRepeatAt):
 			return nil
+		case now.Before(c.dueAt):
+			passed++
 		default:
 			return c
 		}
@@ -115,6 +132,10 @@ func (m *copies) begin(c *messageCopy) {
 	c.dueAt = now.Add(c.pause)
 	c.pause = min(2*c.pause, maxRepeatPause)
 
+	if !c.isPaced() {
+		return
+	}
+
 	if now.Sub(m.nextRepeatAt) > maxUnusedPace {
 		m.nextRepeatAt = now.Add(-maxUnusedPace)
 	}
@@ -131,6 +152,7 @@ func (m *copies) end(c *messageCopy, err error) {
 
 	if m.byBody[c.body] == c {
 		c.timedOut = timedOut(err)
+		c.overran = overrunOf(err)
 		c.queued = c.sku.copies.PushBack(c)
 	}
 }

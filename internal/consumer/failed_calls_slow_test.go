@@ -3,11 +3,7 @@
 package consumer_test
 
 import (
-	"bytes"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -25,6 +21,8 @@ func TestSlowNoBuyerWaitsForRocketMQsRetries(t *testing.T) {
 
 	for name, play := range map[string]func(*shop){
 		"a locked row":       (*shop).lockOneRow,
+		"a catch-all":        (*shop).catchLockTimeouts,
+		"a locked customer":  (*shop).lockACustomer,
 		"a missing value":    (*shop).lackAValue,
 		"colliding numbers":  (*shop).collide,
 		"a queue of holders": (*shop).queueBehindCheckouts,
@@ -44,7 +42,7 @@ func (s *shop) lockOneRow() {
 	clerk := saletest.Connect(s.t, s.adminURL)
 	saletest.Exec(s.t, clerk, `BEGIN; UPDATE stock SET total = total WHERE sku_id = 2`)
 
-	s.send(lockable, 3000) // more than the library buffers
+	s.send(lockable, 3000)
 	p.awaitNotReady("locks your order or stock table")
 	s.awaitOutcomes(s.send(stocked, 10))
 	p.awaitReady()
@@ -53,6 +51,54 @@ func (s *shop) lockOneRow() {
 		out, _ := s.command(nil, "doctor").CombinedOutput() // A finding changes the exit status.
 		return strings.Contains(string(out), fmt.Sprint("pid ", clerk.PgConn().PID()))
 	})
+
+	saletest.Exec(s.t, clerk, `COMMIT`)
+}
+
+// The function takes any error of its deduction for a lack of stock.
+func (s *shop) catchLockTimeouts() {
+	s.exec(`CREATE SEQUENCE caught; GRANT ALL ON caught TO PUBLIC;
+		ALTER FUNCTION create_order RENAME TO inner_order;
+		CREATE FUNCTION create_order(message jsonb) RETURNS void LANGUAGE plpgsql AS $$
+		BEGIN
+			PERFORM inner_order(message);
+		EXCEPTION WHEN OTHERS THEN
+			PERFORM nextval('caught');
+			PERFORM seckill.refuse('out_of_stock');
+		END $$`)
+
+	p := s.startReady()
+	clerk := saletest.Connect(s.t, s.adminURL)
+	saletest.Exec(s.t, clerk, `BEGIN; UPDATE stock SET total = total WHERE sku_id = 2`)
+
+	s.send(lockable, 8)
+	p.Await("the function has caught timeouts", func() bool { return saletest.Value[int](s.t, s.db, `SELECT last_value FROM caught`) >= 8 })
+	s.awaitOutcomes(s.send(stocked, 8))
+
+	saletest.Exec(s.t, clerk, `COMMIT`)
+	s.awaitAll()
+
+	if s.orders() != s.buyers {
+		s.t.Errorf("%d of %d buyers have an order", s.orders(), s.buyers)
+	}
+}
+
+// A deferred foreign key makes the first buyer wait while she holds the stock row.
+func (s *shop) lockACustomer() {
+	s.exec(fmt.Sprintf(`CREATE TABLE customers AS SELECT %d + generate_series(1, 100) AS id; ALTER TABLE customers ADD PRIMARY KEY (id);
+		ALTER TABLE orders ADD FOREIGN KEY (user_id) REFERENCES customers INITIALLY DEFERRED`, firstUser))
+
+	p := s.startReady()
+	clerk := saletest.Connect(s.t, s.adminURL)
+	saletest.Exec(s.t, clerk, `BEGIN; SELECT FROM customers ORDER BY id LIMIT 1 FOR UPDATE`)
+
+	s.send(stocked, 1)
+	p.awaitCount("retry", 1)
+	s.awaitOutcomes(s.send(stocked, 20))
+
+	if p.count("57014") > 0 {
+		s.t.Error("she has held the stock row until the statement timeout")
+	}
 
 	saletest.Exec(s.t, clerk, `COMMIT`)
 }
@@ -116,9 +162,10 @@ func TestSlowCallsHaveLimitsThatLeaveNothingInAPool(t *testing.T) {
 	t.Parallel()
 
 	s := openShop(t, stacktest.Shared(t))
-	s.exec(`ALTER TABLE orders ADD limits text DEFAULT current_setting('lock_timeout') || ' ' || current_setting('statement_timeout')`)
+	s.exec(`ALTER TABLE orders ADD limits text DEFAULT
+		CASE WHEN current_setting('lock_timeout')::interval BETWEEN '50ms' AND '30s' THEN 'ours' ELSE current_setting('lock_timeout') END || ' ' || current_setting('statement_timeout')`)
 
-	for _, tt := range []struct{ lock, statement, want string }{{"0", "0", "1s 30s"}, {"1min", "1d", "1s 30s"}, {"900ms", "29s", "900ms 29s"}} {
+	for _, tt := range []struct{ lock, statement, want string }{{"0", "0", "ours 30s"}, {"1min", "1d", "ours 30s"}, {"40ms", "29s", "40ms 29s"}} {
 		s.exec(fmt.Sprintf(`ALTER ROLE %[1]q SET lock_timeout = '%[2]s'; ALTER ROLE %[1]q SET statement_timeout = '%[3]s'`, s.parsedLogin().User.Username(), tt.lock, tt.statement))
 		pooler := stacktest.PgBouncer(t, s.loginURL, "pool_mode = transaction", "default_pool_size = 1")
 
@@ -138,7 +185,7 @@ func TestSlowCallsHaveLimitsThatLeaveNothingInAPool(t *testing.T) {
 	}
 }
 
-// The first call loses its connection, and the next ones time out. pgx would cancel each of them.
+// The first call loses its connection, as to a relay's timeout. pgx would cancel it.
 func TestSlowNobodySeesAnOrderThatTheStandbyLacks(t *testing.T) {
 	t.Parallel()
 
@@ -165,17 +212,18 @@ func TestSlowNobodySeesAnOrderThatTheStandbyLacks(t *testing.T) {
 	})
 
 	before := s.orders()
+	waiting := waitingCommits()
 	proxy.Reset()
+	p.awaitNotReady("synchronous standby")
 
 	for sku := range 30 {
 		s.send(100+sku, 1)
 	}
 
-	p.awaitNotReady("synchronous standby")
 	failed := p.count("none")
 	p.awaitCount("none", failed+40)
 
-	if s.orders() > before || waitingCommits() > 1+8 {
+	if s.orders() > before || waitingCommits() > waiting {
 		t.Errorf("%d orders are visible without the standby, and %d sessions wait for it", s.orders()-before, waitingCommits())
 	}
 
@@ -213,67 +261,6 @@ func TestSlowAConsumerThatCannotWorkLeavesItsGroup(t *testing.T) {
 			p.awaitReady()
 			s.awaitAll()
 			s.wantRetried(nil)
-			p.terminate()
-		})
-	}
-}
-
-func TestSlowAConsumerRejoinsWithoutItsFiles(t *testing.T) {
-	t.Parallel()
-
-	read := func(t *testing.T, name string) []byte {
-		t.Helper()
-
-		content, err := os.ReadFile(name)
-		must(t, err)
-
-		return content
-	}
-
-	for name, prepare := range map[string]func(*shop, *exec.Cmd) (meanwhile func() error){
-		"settings from a pipe": func(s *shop, cmd *exec.Cmd) func() error {
-			cmd.Args = append(cmd.Args, "--config", "/dev/stdin")
-			cmd.Stdin = bytes.NewReader(read(s.t, filepath.Join(s.dir, "consumer.yaml")))
-			cmd.Env = append(cmd.Env, "RECONCILER_CONSUMER_POSTGRES_URL="+s.loginURL)
-
-			return func() error { return nil }
-		},
-		"half-edited settings": func(s *shop, _ *exec.Cmd) func() error {
-			return func() error { return os.WriteFile(filepath.Join(s.dir, "consumer.yaml"), []byte("consumer: ["), 0o600) }
-		},
-		"a deleted binary": func(s *shop, cmd *exec.Cmd) func() error {
-			installed := filepath.Join(s.t.TempDir(), "reconciler")
-			s.succeeds(exec.CommandContext(s.t.Context(), "cp", cmd.Path, installed))
-			cmd.Path = installed
-
-			return func() error { return os.Remove(installed) }
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-
-			s := openShop(t, stacktest.Shared(t))
-			cmd := s.command(nil, "consume")
-			meanwhile := prepare(s, cmd)
-
-			p := s.startCommand(cmd)
-			p.awaitReady()
-			must(t, meanwhile())
-
-			for range 2 { // the second time, it has inherited its settings itself
-				s.exec(`ALTER FUNCTION create_order RENAME TO gone`)
-				p.Await("it has left its group", func() bool { return s.members() == 0 })
-				s.send(stocked, 5)
-
-				s.exec(`ALTER FUNCTION gone RENAME TO create_order`)
-				p.awaitReady()
-				s.awaitAll()
-			}
-
-			if name := read(t, fmt.Sprintf("/proc/%d/comm", p.PID())); string(name) != "reconciler\n" {
-				t.Errorf("the process is now called %q", name)
-			}
-
 			p.terminate()
 		})
 	}

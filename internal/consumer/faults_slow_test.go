@@ -29,11 +29,21 @@ func playFaults(t *testing.T, options devstack.Options) {
 	s := openShop(t, stacktest.PartlyOwn(t, options))
 	s.waitLongForLocks()
 
-	account, err := s.stack.CreateAccount(t.Context(), devstack.Permissions{Topic: "unused", ReadTopics: []string{s.topic}, Groups: []string{s.group}})
-	must(t, err)
+	account := s.createAccount()
 	s.useAccount(account)
 
-	if options.BrokerACL {
+	entrance := s.stack.NameServer()
+	if options.Proxy {
+		entrance = s.stack.Proxy()
+		s.set("ROCKETMQ_NAME_SERVERS="+entrance.Addr(), "ROCKETMQ_NAMESPACE=rmq-1", "ROCKETMQ_TLS_ENABLED=true")
+
+		p := s.start()
+		p.awaitNotReady("unknown authority")
+		p.terminate()
+		s.set("ROCKETMQ_TLS_CA_FILE=" + s.stack.ProxyCertificate())
+	}
+
+	if options.BrokerACL || options.ProxyACL {
 		p := s.start("ROCKETMQ_SECRET_KEY=a-wrong-key")
 		p.awaitNotReady("check rocketmq.access_key")
 		p.terminate()
@@ -43,16 +53,30 @@ func playFaults(t *testing.T, options devstack.Options) {
 		name string
 		play func()
 	}{
-		{"old messages", func() { s.meetOldMessages(account) }},
+		{"old messages", func() { s.meetOldMessages(entrance, account) }},
 		{"kill", func() { s.interrupt((*process).Kill) }},
 		{"SIGTERM", func() { s.interrupt((*process).terminate) }},
 		{"PostgreSQL outage", s.losePostgres},
 		{"forbidden pulls", s.forbidPulls},
-		{"broker restart", s.restartBroker},
+		{"broker restart", func() { s.restart(s.stack.Brokers()[0]) }},
 		{"refused retries", s.refuseRetries},
 		{"name server outage", s.loseNameServer},
-		{"rebalance", s.rebalance}, // last, because a duplicate that waits for its claim uses a retry
+		// From here on, a duplicate that waits for its claim may use a retry.
+		{"rebalance", s.rebalance},
+		{"killed member", func() { s.handOver((*process).Kill) }},
+		{"stopped member", func() { s.handOver((*process).terminate) }},
+		{"frozen member", s.freezeMember},
+		{"frozen broker", func() { s.freeze(s.stack.Brokers()[0]) }},
+		{"frozen proxy", func() { s.freeze(s.stack.Proxy()) }},
+		{"proxy restart", func() { s.restart(s.stack.Proxy()) }},
+		{"offsets beyond the end", s.startBeyondTheEnd},
+		{"reused offsets", s.reuseOffsets},
+		{"no retry topic", s.retryWithoutATopic},
 	} {
+		if strings.Contains(fault.name, "proxy") && !options.Proxy {
+			continue
+		}
+
 		passed := t.Run(fault.name, func(t *testing.T) {
 			s.t = t
 			fault.play()
@@ -64,10 +88,17 @@ func playFaults(t *testing.T, options devstack.Options) {
 	}
 }
 
+func (s *shop) createAccount() devstack.Account {
+	account, err := s.stack.CreateAccount(s.t.Context(), devstack.Permissions{Topic: "unused", ReadTopics: []string{s.topic}, Groups: []string{s.group}})
+	must(s.t, err)
+
+	return account
+}
+
 // meetOldMessages asks at a later time, because a broker sets the age of its messages.
-func (s *shop) meetOldMessages(account devstack.Account) {
+func (s *shop) meetOldMessages(entrance *devstack.Service, account devstack.Account) {
 	c := config.Default().RocketMQ
-	c.NameServers = []string{s.stack.NameServer().Addr()}
+	c.NameServers = []string{entrance.Addr()}
 	c.Topic = s.topic
 	c.ConsumerGroup = s.group
 	c.Tag = s.tag
@@ -88,10 +119,7 @@ func (s *shop) meetOldMessages(account devstack.Account) {
 		s.t.Fatalf("a new group with old messages: %v", err)
 	}
 
-	const requestStoreOffset = 15
-
-	_, err = s.broker.Do(s.t.Context(), requestStoreOffset, map[string]string{"consumerGroup": s.group, "topic": s.topic, "queueId": "1", "commitOffset": "0"}, nil)
-	must(s.t, err)
+	must(s.t, s.broker.StoreOffset(s.t.Context(), s.group, s.topic, 1, 0))
 	must(s.t, joinAfter(time.Hour))
 
 	s.startReady()
@@ -193,15 +221,14 @@ func (s *shop) forbidPulls() {
 	p.awaitReady()
 }
 
-func (s *shop) restartBroker() {
+func (s *shop) restart(server *devstack.Service) {
 	p := s.startReady()
-	broker := s.stack.Brokers()[0]
 
 	s.awaitOutcomes(s.send(stocked, 1000)[:1])
-	must(s.t, broker.Kill())
+	must(s.t, server.Kill())
 	p.awaitNotReady("cannot pull")
 
-	must(s.t, broker.Start(s.t.Context()))
+	must(s.t, server.Start(s.t.Context()))
 	restarted := time.Now()
 	s.wantNoneSkipped()
 	s.awaitOutcomes(s.send(stocked, 40))

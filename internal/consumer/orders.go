@@ -17,16 +17,17 @@ import (
 )
 
 const (
+	// statementTimeout is also in limitSQL.
 	statementTimeout = 30 * time.Second
 	// answerTimeout ends what statement_timeout does not: a commit's wait for a standby, and a silent failover.
 	answerTimeout = statementTimeout + 5*time.Second
 )
 
-// limitsSQL limits the transaction that it runs in, so it leaves nothing in a pooler's session. It keeps a stricter
-// limit of the shop's, where 0 means none.
-const limitsSQL = `SELECT
-	CASE WHEN current_setting('lock_timeout')::interval NOT BETWEEN '1ms' AND $1::text::interval THEN set_config('lock_timeout', $1, true) END,
-	CASE WHEN current_setting('statement_timeout')::interval NOT BETWEEN '1ms' AND $2::text::interval THEN set_config('statement_timeout', $2, true) END`
+// limitSQL limits the transaction that it runs in, so it leaves nothing in a pooler's session. It keeps a stricter
+// limit of the shop's, where 0 means none. A statement cannot limit itself, so this precedes placeSQL.
+const limitSQL = `SELECT set_config('statement_timeout', '30s', true) WHERE current_setting('statement_timeout')::interval NOT BETWEEN '1ms' AND '30s'`
+
+const placeSQL = `SELECT seckill.place_order_within($1, $2, $3)`
 
 // errNotCalled marks a failure that cannot be the message's fault.
 var errNotCalled = errors.New("seckill.place_order was not called")
@@ -41,9 +42,9 @@ type orders struct {
 	awaitsBackfill atomic.Bool
 	// lacksSetup is the last check's result.
 	lacksSetup atomic.Bool
-	// abandonedCall stops all calls from a call's timeout until a check has passed. A commit that waits for a standby
-	// outlives its connection, so further calls would use up the server's sessions.
-	abandonedCall atomic.Bool
+	// cutAt is when a call has lost its connection, and stops all calls until a check has passed. A commit that waits for a
+	// standby outlives its connection, so further calls would use up the server's sessions.
+	cutAt atomic.Pointer[time.Time]
 	// lastOutageAt is when a call last had to wait for PostgreSQL.
 	lastOutageAt atomic.Pointer[time.Time]
 }
@@ -66,6 +67,11 @@ func (o *orders) place(ctx context.Context, body string, lockWait time.Duration)
 		outcome, err := o.call(context.WithoutCancel(ctx), body, lockWait)
 		if err == nil {
 			return outcome, nil
+		}
+
+		if hasState(err, overrunState) {
+			took, _ := time.ParseDuration(serverError(err).Detail)
+			return "", overrunError{max(took, lockWait)}
 		}
 
 		o.status.countError(err)
@@ -95,7 +101,7 @@ func (o *orders) awaitsService() bool {
 }
 
 func (o *orders) call(ctx context.Context, body string, lockWait time.Duration) (outcome string, _ error) {
-	if o.abandonedCall.Load() {
+	if o.cutAt.Load() != nil {
 		return "", errNotCalled
 	}
 
@@ -110,14 +116,14 @@ func (o *orders) call(ctx context.Context, body string, lockWait time.Duration) 
 
 	// A batch is one round trip and one transaction. Close also returns an error of the commit.
 	batch := &pgx.Batch{}
-	batch.Queue(limitsSQL, milliseconds(lockWait), milliseconds(statementTimeout))
-	batch.Queue(`SELECT seckill.place_order($1::jsonb, $2)`, body, o.function).QueryRow(func(row pgx.Row) error { return row.Scan(&outcome) })
+	batch.Queue(limitSQL)
+	batch.Queue(placeSQL, body, o.function, lockWait.Milliseconds()).QueryRow(func(row pgx.Row) error { return row.Scan(&outcome) })
 
 	err = conn.SendBatch(ctx, batch).Close()
 	o.awaitsBackfill.Store(hasState(err, backfillState))
 
-	if pgconn.Timeout(err) {
-		o.abandonedCall.Store(true)
+	if hasState(err, noState, "08") { // A pooler reports its own timeout in class 08.
+		o.cutAt.Store(new(time.Now()))
 	}
 
 	if hasState(err, readOnlyState) || pgconn.Timeout(err) {
@@ -130,8 +136,6 @@ func (o *orders) call(ctx context.Context, body string, lockWait time.Duration) 
 
 	return outcome, nil
 }
-
-func milliseconds(d time.Duration) string { return fmt.Sprintf("%dms", d.Milliseconds()) }
 
 // isOutage reports whether every message would fail. It asks the server, because one message can cause the same errors
 // as an outage.
@@ -155,6 +159,7 @@ const (
 	lockTimeoutState      = "55P03"
 	statementTimeoutState = "57014"
 	backfillState         = "SK010"
+	overrunState          = "SK104"
 	// noState stands for an error that did not come from the server.
 	noState = "none"
 )
@@ -164,7 +169,7 @@ func suggestsOutage(err error) bool { return hasState(err, noState, "08", readOn
 
 // timedOut matches a call that has run out of time, or would have.
 func timedOut(err error) bool {
-	return errors.Is(err, errHeldBack) || hasState(err, lockTimeoutState, statementTimeoutState)
+	return errors.Is(err, errHeldBack) || overrunOf(err) > 0 || hasState(err, lockTimeoutState, statementTimeoutState)
 }
 
 func hasState(err error, prefixes ...string) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/seckill/reconciler/internal/pgsession"
 )
@@ -16,17 +17,17 @@ var errPoolerRefusal = errors.New("the pooler refuses this consumer's login")
 
 func needsRepair(err error) bool { return errors.Is(err, errSetup) || errors.Is(err, errPoolerRefusal) }
 
-// checkSQL finds place_order in the catalog, because the login may lack USAGE on its schema.
+// checkSQL finds place_order_within in the catalog, because the login may lack USAGE on its schema.
 const checkSQL = `
 SELECT current_setting('transaction_read_only')::boolean, quote_ident(current_user),
        (SELECT bool_and(has_schema_privilege(pronamespace, 'USAGE') AND has_function_privilege(oid, 'EXECUTE'))
-        FROM pg_proc WHERE proname = 'place_order' AND pronamespace = to_regnamespace('seckill')),
+        FROM pg_proc WHERE proname = 'place_order_within' AND pronamespace = to_regnamespace('seckill')),
        (SELECT has_function_privilege(oid, 'EXECUTE') FROM pg_proc WHERE oid = to_regprocedure($1 || '(jsonb)') AND prokind = 'f')`
 
-// standbySQL finds a commit of this login that has waited for a synchronous standby for longer than a call may take.
+// standbySQL finds a commit of this login that waits for a synchronous standby, and began over $1 seconds ago.
 const standbySQL = `
 SELECT EXISTS (SELECT FROM pg_stat_activity
-               WHERE usename = session_user AND wait_event = 'SyncRep' AND query_start < now() - $1::text::interval)`
+               WHERE usename = session_user AND wait_event = 'SyncRep' AND query_start < now() - make_interval(secs => $1))`
 
 // check reports why no order can be placed. It involves no message, so its errors cannot quote a user id.
 func (o *orders) check(ctx context.Context) error {
@@ -51,15 +52,16 @@ func (o *orders) check(ctx context.Context) error {
 	return nil
 }
 
-// checkAbandonedCall lets the calls go on, unless a commit is still waiting for a standby.
+// checkAbandonedCall lets the calls go on, unless a commit from before the last cut is still waiting for a standby.
 func (o *orders) checkAbandonedCall(ctx context.Context) error {
-	if !o.abandonedCall.Load() {
+	cutAt := o.cutAt.Load()
+	if cutAt == nil {
 		return nil
 	}
 
 	var waits bool
 
-	err := o.db.QueryRow(ctx, standbySQL, milliseconds(statementTimeout)).Scan(&waits)
+	err := o.db.QueryRow(ctx, standbySQL, time.Since(*cutAt).Seconds()).Scan(&waits)
 	if err != nil && !hasState(err, "42501") { // The login need not be allowed to read pg_stat_activity.
 		return fmt.Errorf("PostgreSQL does not answer: %w", err)
 	}
@@ -69,7 +71,7 @@ func (o *orders) checkAbandonedCall(ctx context.Context) error {
 		return errors.New("commits are waiting for PostgreSQL's synchronous standby: bring it back, or fail over to it. `reconciler doctor` has the details")
 	}
 
-	o.abandonedCall.Store(false)
+	o.cutAt.CompareAndSwap(cutAt, nil)
 
 	return nil
 }
@@ -95,7 +97,7 @@ func (o *orders) checkSetup(ctx context.Context) error {
 		o.db.Reset()
 		return errors.New("PostgreSQL is read-only: consumer.postgres_url must lead to the primary")
 	case mayPlace == nil:
-		return fmt.Errorf("%w: seckill.place_order is missing. Run `reconciler adopt apply`, or after an upgrade `reconciler migrate up`", errSetup)
+		return fmt.Errorf("%w: seckill.place_order is missing or outdated. Run `reconciler adopt apply`, or after an upgrade `reconciler migrate up`", errSetup)
 	case !*mayPlace:
 		return fmt.Errorf("%w: its login may not call seckill.place_order. Run GRANT seckill_consumer TO %s", errSetup, login)
 	case mayCreate == nil:

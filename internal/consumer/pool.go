@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -34,10 +35,21 @@ func newPool(c config.Consumer) (*pgxpool.Pool, error) {
 	conn.RuntimeParams["client_encoding"] = "UTF8"
 
 	if conn.RuntimeParams["application_name"] == "" {
-		conn.RuntimeParams["application_name"] = "reconciler consume"
+		conn.RuntimeParams["application_name"] = sessionName(conn.RuntimeParams)
 	}
 
 	return pgxpool.NewWithConfig(context.Background(), pool)
+}
+
+// sessionName shows `doctor` whether a time zone is set, because no session can read another's settings.
+func sessionName(parameters map[string]string) string {
+	for name, value := range parameters {
+		if strings.EqualFold(name, "timezone") || (name == "options" && strings.Contains(strings.ToLower(value), "timezone=")) {
+			return config.ConsumerSessionName + " (time zone set)"
+		}
+	}
+
+	return config.ConsumerSessionName
 }
 
 // forbidCancelRequests lets a connection dial only until it is established. pgx dials again to cancel a statement after

@@ -13,41 +13,53 @@ import (
 )
 
 const (
-	// firstLockWait frees a connection soon enough for the buyers of other SKUs.
-	firstLockWait = time.Second
 	// maxStall is how long all connections may be busy with the same calls before that is reported.
 	maxStall = 5 * time.Second
+
+	// Held offsets suspend the daemon's search for lost messages. So a delivery returns to RocketMQ maxHold after its
+	// call has timed out, and all of a SKU's do once it has been stalled for maxStalledTime.
+	maxHold        = 3 * time.Second
+	maxStalledTime = 1500 * time.Millisecond
 )
 
 var errHeldBack = errors.New("held back, because the calls for its SKU are timing out")
 
 // placer calls seckill.place_order.
 type placer interface {
-	// place waits at most lockWait for each lock.
+	// place waits at most lockWait for each lock. A call that lasts that long in all is undone, with an [overrunError].
 	place(ctx context.Context, body string, lockWait time.Duration) (outcome string, err error)
 	// awaitsService reports whether a call is waiting out an outage.
 	awaitsService() bool
 }
 
-// scheduler shares the connections among the SKUs, which take turns. It has one rule for a failed call: the message
-// goes back to RocketMQ, and a copy is repeated from memory, because RocketMQ's delays soon outlast a buyer's patience.
+// receipt is RocketMQ's side of a delivery.
+type receipt interface {
+	// Answer acknowledges the message, or else has it retried.
+	Answer(committed bool)
+	// Abandoned reports whether another member has taken the message over.
+	Abandoned() bool
+}
+
+// scheduler shares the connections among the SKUs, which take turns. It has one rule for a failed call: a copy is repeated
+// from memory, because RocketMQ's delays soon outlast a buyer's patience. The message itself goes back to RocketMQ, but
+// after a timeout only if the repeats do not place it soon.
 //
-// A SKU is blocked once a call has timed out while none of its other calls got through. Its deliveries then fail without
-// a call, and only the repeats probe it.
+// A SKU is blocked from a timeout during which it had no order, until its next order. It then gets only probes and
+// patient repeats.
 type scheduler struct {
 	ctx         context.Context //nolint:containedctx // Deliveries and timers start calls, and have no context.
 	orders      placer
 	status      *status
 	connections int
 
-	mu     sync.Mutex
-	skus   map[string]*sku
-	copies copies
+	mu        sync.Mutex
+	skus      map[string]*sku
+	copies    copies
+	lockWaits lockWaits
 	// Both lists have every SKU, the longest unserved first. With one list, a busy SKU would decide whose repeat is next.
 	deliveryTurns, repeatTurns []*sku
 
-	running    int              // calls
-	repeating  [repeatKinds]int // those of them that are repeats
+	running    [callKinds]int
 	lastCallAt time.Time
 	willWakeUp bool
 	callEnded  sync.Cond
@@ -55,23 +67,44 @@ type scheduler struct {
 
 // sku holds the messages of one activity and SKU. Messages that do not name theirs share one.
 type sku struct {
-	key     string
-	waiting []*delivery
-	copies  list.List // of *messageCopy; the first one is next
-	running int
-	windows [repeatKinds]window
+	key      string
+	waiting  []*delivery
+	timedOut []*delivery // their copies are being repeated
+	copies   list.List   // of *messageCopy; the first one is next
+	windows  [callKinds]window
+
+	orderedAt, patientCommitAt time.Time
+	// ownWait is a lock wait that outlasts the queue of its own calls at the stock row.
+	ownWait time.Duration
 
 	blocked bool
-	decided int // orders and refusals, which show that calls get through
+	// stalled is like blocked, but ends at any commit. So the refusals of a sold-out SKU use no retries.
+	stalled bool
+	// stalledTime grows while it is stalled, and otherwise shrinks half as fast. So it also adds up for a row that is
+	// free for a moment now and then.
+	stalledTime time.Duration
 }
 
-func (k *sku) isIdle() bool { return k.running+len(k.waiting)+k.copies.Len() == 0 }
+func (k *sku) isCalling() bool {
+	return slices.ContainsFunc(k.windows[:], func(w window) bool { return w.running > 0 })
+}
+
+func (k *sku) isIdle() bool {
+	return !k.isCalling() && len(k.waiting)+len(k.timedOut)+k.copies.Len() == 0
+}
+
+// hasJustBeenFreed reports whether copies still wait for a lock that is gone, and none of them is being called.
+func (k *sku) hasJustBeenFreed() bool {
+	return !k.blocked && !k.isCalling() && k.copies.Len() > 0 && copyAt(k.copies.Front()).timedOut
+}
 
 // delivery is a message for which RocketMQ awaits an answer.
 type delivery struct {
-	body      string
-	isFirst   bool // no call has failed for this message yet
-	committed chan bool
+	receipt
+
+	body       string
+	isFirst    bool      // no call has failed for this message yet
+	waitsSince time.Time // for a lock
 }
 
 // newScheduler starts no call once ctx has ended.
@@ -82,9 +115,9 @@ func newScheduler(ctx context.Context, connections int, orders placer, status *s
 	return s
 }
 
-// deliver answers whether the message has a committed outcome. A stop leaves a message without one unanswered, so that
-// it is delivered again after the exit, and uses no retry.
-func (s *scheduler) deliver(body string, redelivered bool) <-chan bool {
+// deliver answers later whether the message has a committed outcome. A stop leaves a message without one unanswered, so
+// that it is delivered again, and uses no retry.
+func (s *scheduler) deliver(body string, redelivered bool, r receipt) {
 	key := gjson.Get(body, "activity_id").String() + ":" + gjson.Get(body, "sku_id").String()
 
 	s.mu.Lock()
@@ -98,29 +131,8 @@ func (s *scheduler) deliver(body string, redelivered bool) <-chan bool {
 		s.repeatTurns = append(s.repeatTurns, k)
 	}
 
-	d := &delivery{body: body, isFirst: !redelivered && !s.copies.has(body), committed: make(chan bool, 1)}
-	if k.blocked && !s.orders.awaitsService() {
-		s.fail(k, d, errHeldBack)
-	} else {
-		k.waiting = append(k.waiting, d)
-	}
-
+	k.waiting = append(k.waiting, &delivery{receipt: r, body: body, isFirst: !redelivered && !s.copies.has(body)})
 	s.startCalls()
-
-	return d.committed
-}
-
-// fail leaves the message to RocketMQ, and keeps a copy.
-func (s *scheduler) fail(k *sku, d *delivery, err error) {
-	if s.ctx.Err() != nil {
-		return
-	}
-
-	s.status.reportRetry(d.body, err, d.isFirst)
-	s.copies.keep(k, d.body, timedOut(err))
-	s.copies.trim(s.repeatTurns)
-
-	d.committed <- false
 }
 
 // startCalls gives each free connection to the next SKU that can use it.
@@ -129,30 +141,98 @@ func (s *scheduler) startCalls() {
 		return
 	}
 
-	s.forgetIdleSKUs()
-
-	for s.running < s.connections {
-		deliveriesWait := slices.ContainsFunc(s.deliveryTurns, func(k *sku) bool { return len(k.waiting) > 0 })
-		startRepeat := func(k *sku) bool { return s.startRepeat(k, deliveriesWait) }
-
-		if !takeTurn(s.repeatTurns, startRepeat) && !takeTurn(s.deliveryTurns, s.startDelivery) {
+	for s.calls() < s.connections {
+		if !s.startNextCall() {
 			break
 		}
 	}
 
-	if s.copies.bytes > 0 && !s.willWakeUp {
+	if len(s.skus) > 0 && !s.willWakeUp {
 		s.willWakeUp = true
-		time.AfterFunc(repeatInterval, s.wakeUp)
+		asleepAt := time.Now()
+		time.AfterFunc(repeatInterval, func() { s.wakeUp(time.Since(asleepAt)) })
 	}
 }
 
-// wakeUp starts the repeats that have become due.
-func (s *scheduler) wakeUp() {
+// startNextCall prefers a free SKU without a call. With turns alone, the SKUs with the longest calls would end up with all
+// connections.
+func (s *scheduler) startNextCall() bool {
+	deliveriesWait := slices.ContainsFunc(s.deliveryTurns, func(k *sku) bool { return len(k.waiting) > 0 && !k.blocked })
+	startRepeat := func(k *sku) bool { return s.startRepeat(k, deliveriesWait) }
+	startDelivery := func(k *sku) bool { return s.startDelivery(k, deliveriesWait) }
+
+	return takeTurn(s.repeatTurns, func(k *sku) bool { return k.hasJustBeenFreed() && startRepeat(k) }) ||
+		takeTurn(s.repeatTurns, startRepeat) ||
+		takeTurn(s.deliveryTurns, func(k *sku) bool { return !k.blocked && !k.isCalling() && startDelivery(k) }) ||
+		takeTurn(s.deliveryTurns, startDelivery)
+}
+
+func (s *scheduler) calls() (n int) {
+	for _, running := range s.running {
+		n += running
+	}
+
+	return n
+}
+
+// wakeUp returns the deliveries that have waited too long for a lock, and starts the repeats that have become due.
+func (s *scheduler) wakeUp(slept time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
+	if !s.orders.awaitsService() {
+		for _, k := range s.repeatTurns {
+			s.returnOverdue(k, slept)
+		}
+	}
+
+	s.forgetIdleSKUs()
 	s.willWakeUp = false
 	s.startCalls()
+}
+
+func (s *scheduler) returnOverdue(k *sku, slept time.Duration) {
+	if k.stalled {
+		k.stalledTime = min(k.stalledTime+slept, 2*maxStalledTime)
+	} else {
+		k.stalledTime = max(k.stalledTime-slept/2, 0)
+	}
+
+	returnsAll := k.stalled && k.stalledTime >= maxStalledTime
+
+	k.timedOut = slices.DeleteFunc(k.timedOut, func(d *delivery) bool {
+		if s.copies.awaitsPatience(d.body) && k.patientCommitAt.After(d.waitsSince) { // It only waits for its turn.
+			d.waitsSince = k.patientCommitAt
+		}
+
+		overdue := returnsAll || time.Since(d.waitsSince) > maxHold
+		if overdue {
+			s.giveBack(d, errHeldBack)
+		}
+
+		return overdue
+	})
+
+	if returnsAll {
+		for _, d := range slices.Backward(k.waiting) { // The last copy that is kept is repeated first.
+			s.keepCopy(k, d, errHeldBack)
+			s.giveBack(d, errHeldBack)
+		}
+
+		k.waiting = nil
+	}
+}
+
+func (s *scheduler) keepCopy(k *sku, d *delivery, err error) {
+	s.copies.keep(k, d.body, err)
+	s.copies.trim(s.repeatTurns)
+}
+
+func (s *scheduler) giveBack(d *delivery, err error) {
+	if s.ctx.Err() == nil {
+		s.status.reportRetry(d.body, err, d.isFirst)
+		d.Answer(false)
+	}
 }
 
 // takeTurn moves the first SKU that starts a call to the end, and reports whether there was one.
@@ -180,71 +260,58 @@ func (s *scheduler) forgetIdleSKUs() {
 	s.repeatTurns = slices.DeleteFunc(s.repeatTurns, (*sku).isIdle)
 }
 
-func (s *scheduler) startDelivery(k *sku) bool {
-	if len(k.waiting) == 0 {
+func (s *scheduler) startDelivery(k *sku, deliveriesWait bool) bool {
+	for len(k.waiting) > 0 && k.waiting[0].Abandoned() {
+		k.takeDelivery()
+	}
+
+	kind := firstCall
+	if k.blocked {
+		kind = probe
+	}
+
+	if len(k.waiting) == 0 || (k.blocked && !s.hasRoom(k, probe, deliveriesWait)) {
 		return false
 	}
 
-	d := k.waiting[0]
-	k.waiting = k.waiting[1:]
+	d := k.takeDelivery()
 
-	s.startCall(k, d.body, firstLockWait, func(err error) {
-		if err != nil {
-			s.fail(k, d, err)
+	s.startCall(call{sku: k, kind: kind, body: d.body}, func(err error) {
+		if err == nil {
+			d.Answer(true)
 			return
 		}
 
-		d.committed <- true
+		s.keepCopy(k, d, err)
+
+		if timedOut(err) {
+			d.waitsSince = time.Now()
+			k.timedOut = append(k.timedOut, d)
+		} else {
+			s.giveBack(d, err)
+		}
 	})
 
 	return true
 }
 
-// startCall calls done with the scheduler locked.
-func (s *scheduler) startCall(k *sku, body string, lockWait time.Duration, done func(error)) {
-	s.running++
-	k.running++
-	s.lastCallAt = time.Now()
-	decidedBefore := k.decided
+func (k *sku) takeDelivery() *delivery {
+	d := k.waiting[0]
+	k.waiting[0] = nil // The array outlives the delivery.
+	k.waiting = k.waiting[1:]
 
-	go func() {
-		outcome, err := s.orders.place(s.ctx, body, lockWait)
-
-		s.mu.Lock()
-		defer s.mu.Unlock()
-
-		s.running--
-		k.running--
-
-		if err == nil {
-			s.status.countCommit(outcome)
-			s.copies.forget(body)
-		}
-
-		done(err)
-
-		switch {
-		case outcome == outcomeOrdered || outcome == outcomeRefused: // The other outcomes never reach the stock row.
-			k.decided++
-			k.blocked = false
-		case timedOut(err) && k.decided == decidedBefore:
-			s.block(k)
-		}
-
-		s.startCalls()
-		s.callEnded.Broadcast()
-	}()
+	return d
 }
 
-// block fails the waiting deliveries, or they would fill the library's buffers and keep other SKUs' messages out.
-func (s *scheduler) block(k *sku) {
-	k.blocked = true
+// acknowledge answers the deliveries whose copy has been placed.
+func (k *sku) acknowledge(body string) {
+	k.timedOut = slices.DeleteFunc(k.timedOut, func(d *delivery) bool {
+		if d.body == body {
+			d.Answer(true)
+		}
 
-	for _, d := range k.waiting {
-		s.fail(k, d, errHeldBack)
-	}
-
-	k.waiting = nil
+		return d.body == body
+	})
 }
 
 // checkProgress fails while every connection is stuck in a call, because the buyers of all SKUs then wait.
@@ -252,7 +319,7 @@ func (s *scheduler) checkProgress() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if s.running < s.connections || time.Since(s.lastCallAt) < maxStall {
+	if s.calls() < s.connections || time.Since(s.lastCallAt) < maxStall {
 		return nil
 	}
 
@@ -264,7 +331,7 @@ func (s *scheduler) drain() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	for s.running > 0 {
+	for s.calls() > 0 {
 		s.callEnded.Wait()
 	}
 }

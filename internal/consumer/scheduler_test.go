@@ -28,8 +28,8 @@ var retryDelays = func() (delays []time.Duration) {
 }()
 
 const (
-	libraryHandlers = 512
-	usualCall       = 2 * time.Millisecond
+	readAhead = 30_000
+	usualCall = 2 * time.Millisecond
 )
 
 // modelShop has one stock row per SKU, which an order holds for the time of its call.
@@ -47,11 +47,16 @@ type modelShop struct {
 	// function runs before the stock row is locked, and may fail the call.
 	function func(id string) error
 	callTime time.Duration
+	// commit runs after the function, while the stock row is held. It may wait that long for a lock.
+	commit func(id string, lockWait time.Duration) error
+	// catchesAll makes the function refuse a buyer after a lock timeout.
+	catchesAll bool
+	refuses    func(id string) bool
 
 	mu      sync.Mutex
 	rows    map[int]chan struct{}
 	buyers  int
-	ordered map[string]bool
+	ordered map[string]bool // or refused
 }
 
 func playModel(t *testing.T, name string, connections int, play func(s *modelShop)) {
@@ -64,7 +69,8 @@ func playModel(t *testing.T, name string, connections int, play func(s *modelSho
 	t.Run(fmt.Sprint(name, " on ", connections, " connections"), func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := &modelShop{
-				t: t, status: newStatus(), handlers: make(chan struct{}, libraryHandlers), function: func(string) error { return nil },
+				t: t, status: newStatus(), handlers: make(chan struct{}, readAhead), function: func(string) error { return nil },
+				commit: func(string, time.Duration) error { return nil }, refuses: func(string) bool { return false },
 				callTime: usualCall, rows: map[int]chan struct{}{}, ordered: map[string]bool{},
 			}
 			s.scheduler = newScheduler(t.Context(), connections, s, s.status)
@@ -101,7 +107,8 @@ func (s *modelShop) place(_ context.Context, body string, lockWait time.Duration
 	}
 
 	s.calls.Add(1)
-	deadline := time.Now().Add(statementTimeout)
+	began := time.Now()
+	deadline := began.Add(statementTimeout)
 	time.Sleep(time.Millisecond)
 
 	id := gjson.Get(body, "reservation_id").String()
@@ -113,28 +120,55 @@ func (s *modelShop) place(_ context.Context, body string, lockWait time.Duration
 		return "", err
 	}
 
-	row := s.row(int(gjson.Get(body, "sku_id").Int()))
-	select {
-	case row <- struct{}{}:
-		defer func() { <-row }()
-	case <-time.After(lockWait):
-		return "", &pgconn.PgError{Code: lockTimeoutState}
+	outcome := outcomeRefused
+
+	if !s.refuses(id) {
+		row := s.row(int(gjson.Get(body, "sku_id").Int()))
+
+		select {
+		case row <- struct{}{}:
+			defer func() { <-row }()
+
+			outcome = outcomeOrdered
+		case <-time.After(min(lockWait, time.Until(deadline))):
+			if !time.Now().Before(deadline) {
+				return "", &pgconn.PgError{Code: statementTimeoutState}
+			}
+
+			if !s.catchesAll {
+				return "", &pgconn.PgError{Code: lockTimeoutState}
+			}
+		}
 	}
 
-	if time.Until(deadline) < s.callTime {
-		time.Sleep(time.Until(deadline))
+	if outcome == outcomeOrdered {
+		time.Sleep(min(s.callTime, time.Until(deadline)))
+	}
+
+	if !time.Now().Before(deadline) {
 		return "", &pgconn.PgError{Code: statementTimeoutState}
 	}
 
-	time.Sleep(s.callTime)
+	if took := time.Since(began); took >= lockWait {
+		return "", overrunError{took}
+	}
+
+	if err := s.commit(id, min(lockWait, time.Second)); err != nil {
+		return "", err
+	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	s.ordered[id] = true
 
-	return outcomeOrdered, nil
+	return outcome, nil
 }
+
+type modelReceipt chan bool
+
+func (r modelReceipt) Answer(committed bool) { r <- committed }
+func (r modelReceipt) Abandoned() bool       { return false }
 
 // send queues new buyers behind the earlier ones, and spreads them over the SKUs.
 func (s *modelShop) send(buyers int, skus ...int) (ids []string) {
@@ -157,9 +191,12 @@ func (s *modelShop) deliverUntilAcknowledged(id, body string) {
 	for retries := 0; ; retries++ {
 		s.handlers <- struct{}{}
 
+		answer := make(modelReceipt, 1)
+		s.scheduler.deliver(body, retries > 0, answer)
+
 		committed := false
 		select {
-		case committed = <-s.scheduler.deliver(body, retries > 0):
+		case committed = <-answer:
 		case <-ended:
 		}
 
@@ -234,6 +271,35 @@ func (s *modelShop) failAll() (repair func()) {
 	return func() { repaired.Store(true) }
 }
 
+// keepBusy lets checkouts hold the row in turns, until the test ends.
+func (s *modelShop) keepBusy(sku, checkouts int, hold time.Duration) {
+	var running sync.WaitGroup
+
+	s.t.Cleanup(running.Wait)
+
+	for range checkouts {
+		running.Go(func() {
+			for s.t.Context().Err() == nil {
+				unlock := s.lock(sku)
+				time.Sleep(hold)
+				unlock()
+			}
+		})
+	}
+
+	synctest.Wait()
+}
+
+// wantNoneHeld requires that RocketMQ has got every message back that has no order.
+func (s *modelShop) wantNoneHeld() {
+	s.t.Helper()
+	synctest.Wait()
+
+	if held := len(s.handlers); held > 0 {
+		s.t.Errorf("%d messages are still held", held)
+	}
+}
+
 func firstSKUs(n int) (skus []int) {
 	for sku := range n {
 		skus = append(skus, sku+1)
@@ -246,7 +312,7 @@ func TestLockedRowsDelayOnlyTheirOwnBuyers(t *testing.T) {
 	const free = 0
 
 	for _, tt := range []struct{ connections, rows, waiting int }{
-		{2, 1, 10}, {2, 3, 3000}, {4, 1, 3000}, {8, 1, 10}, {8, 1, 3000}, {8, 8, 8}, {8, 12, 3000}, {64, 50, 3000},
+		{2, 1, 10}, {2, 3, 3000}, {4, 1, 3000}, {8, 1, 10}, {8, 1, 3000}, {8, 8, 8}, {8, 12, 3000}, {8, 200, 200}, {64, 50, 3000},
 	} {
 		playModel(t, fmt.Sprint(tt.waiting, " wait for ", tt.rows, " rows"), tt.connections, func(s *modelShop) {
 			var unlocks []func()
@@ -290,6 +356,128 @@ func TestARowThatIsUnlockedResumesBesideLockedOnes(t *testing.T) {
 	}
 }
 
+func TestMessagesThatWaitForALockReturnAndDelayNoOtherSKU(t *testing.T) {
+	const free = 0
+
+	lockAll := func(rows int) func(*modelShop) {
+		return func(s *modelShop) {
+			for _, sku := range firstSKUs(rows) {
+				s.lock(sku)
+			}
+		}
+	}
+
+	for name, tt := range map[string]struct {
+		rows, waiting int
+		fault         func(*modelShop)
+	}{
+		"a locked row":    {1, 2000, lockAll(1)},
+		"200 locked rows": {200, 200, lockAll(200)},
+		"one checkout":    {1, 2000, func(s *modelShop) { s.keepBusy(1, 1, 800*time.Millisecond) }},
+		"two checkouts":   {1, 20_000, func(s *modelShop) { s.keepBusy(1, 2, 800*time.Millisecond) }},
+		"refusals in between": {1, 2000, func(s *modelShop) {
+			s.lock(1)
+			s.refuses = func(id string) bool { return strings.HasSuffix(id, "0") }
+		}},
+	} {
+		for _, catchesAll := range []bool{false, true} {
+			playModel(t, fmt.Sprint(name, ", catch-all ", catchesAll), 8, func(s *modelShop) {
+				s.catchesAll = catchesAll
+				tt.fault(s)
+
+				s.send(tt.waiting, firstSKUs(tt.rows)...)
+				s.wantOrdersWithin(5*time.Second, s.send(10, free))
+
+				time.Sleep(time.Duration(tt.rows) * 10 * time.Millisecond) // The last row is tried that late.
+				s.wantNoneHeld()
+
+				for range 3 {
+					s.wantOrdersWithin(5*time.Second, s.send(100, free))
+				}
+			})
+		}
+	}
+}
+
+func TestABuyerWhoWaitsAtTheCommitHoldsUpHerSKUOnlyBriefly(t *testing.T) {
+	for _, pause := range []time.Duration{0, 100 * time.Millisecond, 700 * time.Millisecond} {
+		playModel(t, fmt.Sprint("others come after ", pause), 8, func(s *modelShop) {
+			s.commit = func(id string, lockWait time.Duration) error {
+				if id != "r1" {
+					return nil
+				}
+
+				time.Sleep(lockWait)
+
+				return &pgconn.PgError{Code: lockTimeoutState}
+			}
+
+			s.send(1, 1)
+
+			for range 20 {
+				time.Sleep(pause)
+				s.wantOrdersWithin(5*time.Second, s.send(100, 1))
+			}
+		})
+	}
+}
+
+// The time is spent before the stock row is locked, while it is held, or at the commit.
+func TestAHealthyBacklogKeepsItsRateAndUsesNoRetry(t *testing.T) {
+	const ms = time.Millisecond
+
+	for _, tt := range []struct {
+		before, holding, commit time.Duration
+		skus                    int
+	}{
+		{0, 2 * ms, 0, 1}, {0, 40 * ms, 0, 1}, {0, 200 * ms, 0, 1}, {0, ms, 40 * ms, 1}, {0, ms, 100 * ms, 1},
+		{100 * ms, ms, 0, 1}, {255 * ms, ms, 0, 1}, {300 * ms, ms, 0, 1}, {600 * ms, ms, 0, 1}, {1500 * ms, ms, 0, 1}, {1500 * ms, ms, 0, 200}, {0, 1500 * ms, 0, 200},
+	} {
+		playModel(t, fmt.Sprint(tt), 8, func(s *modelShop) {
+			const buyers = 1000
+
+			s.function = func(string) error { time.Sleep(tt.before); return nil }
+			s.commit = func(string, time.Duration) error { time.Sleep(tt.commit); return nil }
+			s.callTime = tt.holding
+
+			atRow := tt.holding + tt.commit
+			best := buyers * max(atRow/time.Duration(tt.skus), (ms+tt.before+atRow)/8)
+			s.wantOrdersWithin(best*10/8, s.send(buyers, firstSKUs(tt.skus)...))
+
+			if retries := s.retries.Load(); retries > 0 {
+				s.t.Errorf("%d retries", retries)
+			}
+		})
+	}
+}
+
+func TestOrdersThatHoldTheRowForLongKeepItBusy(t *testing.T) {
+	playModel(t, "1.5 seconds each", 8, func(s *modelShop) {
+		s.callTime = 1500 * time.Millisecond
+		s.wantOrdersWithin(200*s.callTime*10/8, s.send(200, 1))
+	})
+}
+
+func TestASoldOutSKUUsesNoRetryAfterABriefLock(t *testing.T) {
+	playModel(t, "a lock of half a second", 8, func(s *modelShop) {
+		var soldOut atomic.Bool
+
+		s.refuses = func(string) bool { return soldOut.Load() }
+		unlock := s.lock(1)
+		waiting := s.send(5000, 1)
+
+		time.Sleep(500 * time.Millisecond)
+		soldOut.Store(true)
+		time.Sleep(time.Second)
+		unlock()
+		s.wantOrdersWithin(5*time.Second, waiting)
+
+		if retries := s.retries.Load(); retries > 0 {
+			s.t.Errorf("%d retries", retries)
+		}
+	})
+}
+
 func TestAnErrorBehindALockIsReported(t *testing.T) {
 	playModel(t, "a migration adds a column", 8, func(s *modelShop) {
 		var migrated atomic.Bool
@@ -317,7 +505,7 @@ func TestABlockedSKUUsesNoRetryDuringAnOutage(t *testing.T) {
 	playModel(t, "an hour", 8, func(s *modelShop) {
 		unlock := s.lock(1)
 		waiting := s.send(20, 1)
-		time.Sleep(2 * time.Second)
+		time.Sleep(5 * time.Second)
 
 		s.isDown.Store(true)
 		unlock()
@@ -458,29 +646,13 @@ func TestOrdersThatTakeLongAreStillPlaced(t *testing.T) {
 	for _, connections := range []int{1, 8} {
 		playModel(t, "orders of 20 seconds", connections, func(s *modelShop) {
 			s.callTime = 20 * time.Second
-			s.wantOrdersWithin(5*31*time.Second, s.send(5, 1))
+			s.wantOrdersWithin((1+5)*31*time.Second, s.send(5, 1)) // The first call is made twice.
 		})
 
 		for _, checkouts := range []int{1, 4} {
 			playModel(t, fmt.Sprint(checkouts, " checkouts hold the row in turns"), connections, func(s *modelShop) {
-				var running sync.WaitGroup
-				var closed atomic.Bool
-
-				for range checkouts {
-					running.Go(func() {
-						for !closed.Load() {
-							unlock := s.lock(1)
-							time.Sleep(5 * time.Second)
-							unlock()
-						}
-					})
-				}
-
-				synctest.Wait()
+				s.keepBusy(1, checkouts, 5*time.Second)
 				s.wantOrdersWithin(2*time.Minute, s.send(4, 1))
-
-				closed.Store(true)
-				running.Wait()
 			})
 		}
 	}
@@ -516,7 +688,7 @@ func TestOneSKUCannotFillTheMemoryForCopies(t *testing.T) {
 	playModel(t, "40,000 messages", 8, func(s *modelShop) {
 		s.lock(1)
 		s.send(40_000, 1)
-		time.Sleep(2 * time.Second)
+		time.Sleep(5 * time.Second)
 
 		unlock := s.lock(2)
 		waiting := s.send(10, 2)

@@ -40,6 +40,19 @@ func (s *Stack) ProxyGRPC() string { return address(s.Proxy().Port() + 1) }
 // ProxyCertificate is the file that a client trusts if it uses TLS. The proxy also takes plain connections.
 func (s *Stack) ProxyCertificate() string { return filepath.Join(s.Proxy().Dir(), "proxy.crt") }
 
+// StartSecondProxy adds a proxy to an owned stack that has one. It has a certificate of its own.
+func (s *Stack) StartSecondProxy(ctx context.Context) (*Service, error) {
+	svc, err := s.service(proxyName+"-2", 2, 0, s.defineProxy)
+	if err != nil {
+		return nil, err
+	}
+
+	return svc, s.run(ctx, svc)
+}
+
+// RocketMQClassPath has the servers' libraries, which include Java's classic client.
+func (s *Stack) RocketMQClassPath() string { return filepath.Join(s.install.rocketmq, "*") }
+
 func (s *Stack) bringUpProxy(ctx context.Context) error {
 	if !s.parts.Proxy {
 		return nil

@@ -18,13 +18,15 @@ const (
 	PoolerLacksServer
 )
 
-// PgBouncer has this one SQLSTATE for all its errors, so only the text tells them apart.
+// PgBouncer has this one SQLSTATE for all its errors, so only the text tells them apart. From 1.20 on, it passes
+// on the server's refusal of a login with the server's SQLSTATE, but quotes it to later clients with this one.
 const statePooler = "08P01"
 
 var poolerMessages = map[PoolerFailure]*regexp.Regexp{
-	PoolerRefusesLogin: regexp.MustCompile(`authentication failed|not permitted to log in|no such (user|database)`),
-	PoolerIsFull:       regexp.MustCompile(`no more connections allowed`),
-	PoolerLacksServer:  regexp.MustCompile(`server login|server conn crashed|server down|cannot connect|query_wait_timeout|is disabled`),
+	PoolerRefusesLogin: regexp.MustCompile(`authentication failed|not permitted to log in|no such (user|database)|login rejected|no authentication method|` +
+		`SSL required|pg_hba\.conf|(role|database) ".*" does not exist|permission denied for database`),
+	PoolerIsFull:      regexp.MustCompile(`no more connections allowed`),
+	PoolerLacksServer: regexp.MustCompile(`server login|server conn crashed|server down|cannot connect|query_wait_timeout|is disabled`),
 }
 
 // PoolerFailureOf classifies an error of PgBouncer. Any other is [NoPoolerFailure].
@@ -34,8 +36,8 @@ func PoolerFailureOf(err error) PoolerFailure {
 		return NoPoolerFailure
 	}
 
-	// A missing server comes first, because its message can quote why the server refused the pooler.
-	for _, failure := range []PoolerFailure{PoolerLacksServer, PoolerIsFull, PoolerRefusesLogin} {
+	// A refusal comes first, because the message about a missing server can quote one.
+	for _, failure := range []PoolerFailure{PoolerRefusesLogin, PoolerLacksServer, PoolerIsFull} {
 		if poolerMessages[failure].MatchString(reply.Message) {
 			return failure
 		}

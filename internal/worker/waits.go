@@ -63,7 +63,7 @@ type Group struct {
 	Online int   `json:"online"`
 	Lag    int64 `json:"lag"` // messages that it has not passed
 
-	Proxied bool      `json:"proxied,omitempty"` // a proxy answered, which lists only its own clients
+	Proxied bool      `json:"proxied,omitempty"` // a proxy answered, which also lists the clients of the other proxies
 	ReadAt  time.Time `json:"read_at,omitzero"`
 
 	Passed   int64 `json:"-"`         // the sum of its offsets

@@ -101,6 +101,7 @@ consumer:
     settings: [consumer.postgres_url]
   resources:
     requests: {cpu: 250m, memory: 256Mi}
+  # If the daemon's settings name a rocketmq.tls.ca_file, mount it here too.
   extraVolumes: []
   extraVolumeMounts: []
   podAnnotations: {}

@@ -35,7 +35,7 @@ func membershipAfter(last, g worker.Group) worker.Membership {
 		return worker.Membership{}
 	case m.Deserted, !m.HadMembers:
 		return m
-	case !g.MembersKnown(), g.Proxied:
+	case !g.MembersKnown():
 		return worker.Membership{HadMembers: true}
 	}
 

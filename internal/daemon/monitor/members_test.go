@@ -17,7 +17,7 @@ func TestWhenAGroupIsDeserted(t *testing.T) {
 
 	for script, want := range map[string]bool{
 		"m000": true, "m00": false, "00000": false, "m000m": false, "m00m00": false,
-		"mppppp": false, "m????": false, "mxxxx": false, "maaa": true,
+		"mppp": true, "m????": false, "mxxxx": false, "maaa": true,
 		"m00x00": false, "m00x000": true, "m000x": true, "m000?0": true,
 		"m000w": false, "mw0000": false,
 		"m0----0": false, "m----000": true, "m000----0": true,

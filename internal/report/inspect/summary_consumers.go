@@ -121,7 +121,7 @@ func (f *facts) desertedGroups(s sales) (all []symptom, unchecked []string) {
 
 		g := find(b.Scope.ActivityID)
 		silenced := g.Membership.Deserted && f.Mode.Mode() != config.ModeAct // it notifies nobody, but it is not over
-		if !g.MembersKnown() || g.Proxied || silenced {
+		if !g.MembersKnown() || silenced {
 			unchecked = append(unchecked, noConsumerKey(g.Name))
 			continue
 		}

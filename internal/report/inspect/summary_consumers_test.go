@@ -46,7 +46,7 @@ func TestWhenADesertedGroupNotifies(t *testing.T) {
 		"observe mode":              {soon, func(f *facts, _ *worker.Group) { f.Mode.Configured = config.ModeObserve }, "unchecked"},
 		"unreadable":                {soon, func(_ *facts, g *worker.Group) { g.Unread = "broker_unreachable" }, "unchecked"},
 		"unlisted members":          {soon, func(_ *facts, g *worker.Group) { g.Online = -1 }, "unchecked"},
-		"behind a proxy":            {soon, func(_ *facts, g *worker.Group) { g.Proxied = true }, "unchecked"},
+		"behind a proxy":            {soon, func(_ *facts, g *worker.Group) { g.Proxied = true }, "notifies"},
 		"a newer reading has members": {soon, func(f *facts, g *worker.Group) {
 			f.liveGroups = []worker.Group{{Name: g.Name, Topic: g.Topic, Online: 1, ReadAt: f.now}}
 		}, ""},

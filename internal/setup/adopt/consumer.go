@@ -11,22 +11,37 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/connstring"
+	"github.com/seckill/reconciler/internal/setup/check/ordertable"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 )
+
+// connectionSettingsOfRocketMQ are the part of [sharedSettings] that a consumer uses.
+var connectionSettingsOfRocketMQ = []string{"rocketmq.namespace", "rocketmq.tls.enabled", "rocketmq.tls.ca_file", "rocketmq.tls.server_name"}
 
 // consumerRole describes the shop's login for the built-in consumer.
 type consumerRole struct {
 	Name    string // quoted; "" without --consumer
 	Granted bool   // it has the role seckill_consumer
+
+	localTimes string // the order table's columns without a time zone
 }
 
-func (p Plan) readConsumerRole(ctx context.Context, shop *pgstore.Shop) (role consumerRole, _ error) {
+func (p Plan) readConsumerRole(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping) (role consumerRole, _ error) {
 	if p.Consumer == "" {
 		return role, nil
 	}
 
+	var orderTable uint32 // An addition has no mapping, and finds the table by its trigger.
+	if m != nil {
+		orderTable = m.Table.OID
+	}
+
 	err := shop.Read(ctx, "read the consumer's login", func(tx pgx.Tx) error {
+		if err := tx.QueryRow(ctx, pgstore.LocalTimeColumnsSQL, orderTable).Scan(&role.localTimes); err != nil {
+			return err
+		}
+
 		return tx.QueryRow(ctx, `SELECT coalesce(min(quote_ident(rolname)), ''), bool_or(rolsuper OR pg_has_role(oid, to_regrole('seckill_consumer')::oid, 'MEMBER')) IS TRUE
 			FROM pg_roles WHERE rolname = $1::text AND rolcanlogin`, p.Consumer).Scan(&role.Name, &role.Granted)
 	})
@@ -37,7 +52,7 @@ func (p Plan) readConsumerRole(ctx context.Context, shop *pgstore.Shop) (role co
 	return role, err
 }
 
-func (p Plan) addConsumer(d *draft) error {
+func (p Plan) addConsumer(d *draft, role consumerRole) error {
 	if p.Consumer == "" {
 		return nil
 	}
@@ -58,6 +73,9 @@ func (p Plan) addConsumer(d *draft) error {
 		y.WriteString(p.mark("  #", texts.Say("adopt.mark_primary")))
 	}
 	y.WriteString(p.line("  #", texts.Say("adopt.consumer_password")))
+	if role.localTimes != "" {
+		y.WriteString(p.mark("  #", texts.Say("adopt.mark_consumer_zone", "columns", role.localTimes)))
+	}
 	fmt.Fprintf(&y, "  postgres_url: %s\n  function: %s\n\n", quoted(url), quoted(p.Settings.Config.Consumer.Function))
 
 	d.content[ConsumerFile] = y.String() + p.consumerBrokers()
@@ -85,9 +103,7 @@ func (p Plan) consumerBrokers() string {
 		y.WriteString("    - " + route.String() + "\n")
 	}
 
-	if m.AccessKey != "" {
-		y.WriteString(p.warning("  #", texts.Say("adopt.consumer_rocketmq_login")) + "  # access_key:\n  # secret_key:\n")
-	}
+	y.WriteString(p.sharedWithDaemon("rocketmq", connectionSettingsOfRocketMQ, texts.Say("adopt.consumer_rocketmq_login")))
 
 	return y.String()
 }

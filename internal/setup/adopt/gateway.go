@@ -20,7 +20,7 @@ import (
 // out of gateway.yaml, so a new kind of credential cannot leak into it.
 var sharedSettings = []string{
 	"redis.mode", "redis.db", "redis.key_prefix", "redis.sentinel.master", "redis.tls.enabled", "redis.tls.ca_file", "redis.tls.server_name",
-	"rocketmq.producer_group", "rocketmq.send_timeout", "rocketmq.tls.enabled", "rocketmq.tls.ca_file", "rocketmq.tls.server_name",
+	"rocketmq.namespace", "rocketmq.producer_group", "rocketmq.send_timeout", "rocketmq.tls.enabled", "rocketmq.tls.ca_file", "rocketmq.tls.server_name",
 }
 
 // loginSettings identify the daemon. For each one that it uses, the gateway needs a value of its own.
@@ -175,7 +175,7 @@ func (p Plan) gatewayStores() string {
 	}
 
 	y.WriteString("redis:\n  addrs: " + flow(c.Redis.Addrs) + "\n")
-	y.WriteString(p.sharedWithGateway("redis", texts.Say("adopt.gateway_redis_login")))
+	y.WriteString(p.sharedWithDaemon("redis", sharedSettings, texts.Say("adopt.gateway_redis_login")))
 
 	y.WriteString("rocketmq:\n  name_servers: " + flow(m.NameServers) + "\n")
 	if strings.TrimSpace(m.Body) == reservation.NoBody {
@@ -183,7 +183,7 @@ func (p Plan) gatewayStores() string {
 	}
 	fmt.Fprintf(&y, "  topic: %s\n  tag: %s\n", quoted(m.Topic), quoted(m.Tag))
 	y.WriteString(messageTemplates(m) + p.propertiesAndRoutes(m))
-	y.WriteString(p.sharedWithGateway("rocketmq", texts.Say("adopt.gateway_rocketmq_login")))
+	y.WriteString(p.sharedWithDaemon("rocketmq", sharedSettings, texts.Say("adopt.gateway_rocketmq_login")))
 
 	if p.addition && p.wasGiven("scanner.send_grace") { // a new config.yaml has the default
 		y.WriteString("scanner:\n  send_grace: " + config.FormatDuration(c.Scanner.SendGrace) + "\n")
@@ -192,15 +192,15 @@ func (p Plan) gatewayStores() string {
 	return y.String()
 }
 
-// sharedWithGateway writes a section's shared settings, and an empty comment for each part of the daemon's login.
-func (p Plan) sharedWithGateway(section string, loginAdvice texts.Text) string {
+// sharedWithDaemon writes a section's copied settings, and an empty comment for each part of the daemon's login.
+func (p Plan) sharedWithDaemon(section string, copied []string, loginAdvice texts.Text) string {
 	var shared, login strings.Builder
 
 	for _, s := range p.Settings.Settings() {
 		name, within := strings.CutPrefix(s.Key, section+".")
 		switch {
 		case !within || s.Origin == "" || s.Value == "":
-		case slices.Contains(sharedSettings, s.Key):
+		case slices.Contains(copied, s.Key):
 			fmt.Fprintf(&shared, "  %s: %s\n", name, quoted(s.Value))
 		case slices.Contains(loginSettings, s.Key):
 			fmt.Fprintf(&login, "  # %s:\n", name)

@@ -21,7 +21,7 @@ var identicalSettings = []string{
 // connectionSettings may differ, because another machine may reach the same servers in another way.
 var connectionSettings = []string{
 	"redis.addrs", "redis.mode", "redis.sentinel.master", "redis.tls.enabled", "redis.tls.ca_file", "redis.tls.server_name",
-	"rocketmq.name_servers", "rocketmq.tls.enabled", "rocketmq.tls.ca_file", "rocketmq.tls.server_name",
+	"rocketmq.name_servers", "rocketmq.namespace", "rocketmq.tls.enabled", "rocketmq.tls.ca_file", "rocketmq.tls.server_name",
 }
 
 // CheckGateway verifies that a gateway with this file would sell the daemon's sales, send its messages and find its

@@ -69,7 +69,7 @@ func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
 		return err
 	}
 
-	db.Consumer, err = p.readConsumerRole(ctx, shop)
+	db.Consumer, err = p.readConsumerRole(ctx, shop, p.Found.Mapping)
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
 
 	p.pooled = shop.Pooled()
 	d := &draft{content: map[string]string{}}
-	if err := errors.Join(p.addDaemon(d, s, dir), p.addStock(d, s, stock), p.addGateway(d, s, dir), p.addConsumer(d)); err != nil {
+	if err := errors.Join(p.addDaemon(d, s, dir), p.addStock(d, s, stock), p.addGateway(d, s, dir), p.addConsumer(d, db.Consumer)); err != nil {
 		return err
 	}
 

@@ -86,6 +86,11 @@ func (r *rows) group(m servicehealth.RocketMQ, c Messaging) {
 	if !answered {
 		return // each broker's row says so
 	}
+	if !known && m.Proxied() {
+		r.add("group", Warning, "the consumer group "+c.Group+" has neither members nor offsets yet, and a proxy does not tell whether it exists",
+			"start the order consumer, or correct rocketmq.consumer_group")
+		return
+	}
 	r.judge("group", known, c.Group, Broken, fmt.Sprintf("no broker knows the consumer group %s: every message looks unread", c.Group),
 		"start the order consumer, or correct rocketmq.consumer_group")
 }

@@ -37,7 +37,7 @@ func (c setup) currentSecretKey() string         { return c.SecretKeyFile.Curren
 func (c setup) peerOptions() remoting.Options {
 	return remoting.Options{
 		DialTimeout: c.DialTimeout, CallTimeout: c.RequestTimeout,
-		TLS: c.currentTLS, AccessKey: c.AccessKey, SecretKey: c.currentSecretKey, ReaderGroup: c.ReaderGroup,
+		TLS: c.currentTLS, AccessKey: c.AccessKey, SecretKey: c.currentSecretKey, ReaderGroup: c.ReaderGroup, Namespace: c.Namespace,
 	}
 }
 

@@ -155,7 +155,7 @@ func (r *groupReading) readBroker(ctx context.Context, peer *remoting.Peer, brok
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.Proxied = r.Proxied || proxied
-	r.Online = max(r.Online, len(online.Connections))
+	r.Online = max(r.Online, online.Members())
 	r.unlisted = r.unlisted || onlineErr != nil
 	r.Opaque = r.Opaque || r.Proxied || pop != ""
 	if r.known = r.known || r.Passed > 0 || r.Online > 0 || proxied; !r.known { // 4.9 has the offset 0 for any group

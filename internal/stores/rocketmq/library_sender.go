@@ -46,9 +46,10 @@ type producerSession struct {
 	portErr  error // why nothing can be sent to this address
 }
 
-// connect uses the official client, except with TLS: that client accepts any certificate, and can present none.
+// connect uses the official client, except with TLS or a namespace: that client accepts any certificate, can present
+// none, and cannot name a namespace.
 func (c setup) connect(to brokerAt) messageTaker {
-	if c.TLS.Enabled {
+	if c.TLS.Enabled || c.Namespace != "" {
 		return c.sendPeer(to)
 	}
 	s := &librarySender{cfg: c, to: to, maxAge: remoting.DefaultMaxAge, start: startProducer, batches: c.sendPeer(to)}

@@ -3,161 +3,183 @@ package rocketmq
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"maps"
-	"math"
-	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	"github.com/apache/rocketmq-client-go/v2/consumer"
-	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
 )
 
-// The library divides these limits among a member's queues. Its defaults would hold a whole backlog in memory.
 const (
-	maxBufferedMessages = 2048
-	maxBufferedMiB      = 16
+	// memberInterval paces the reads of routes and members, the stores of offsets, and the tries after a failure. A proxy
+	// never announces that the members have changed.
+	memberInterval = time.Second
+	memberIDPrefix = "reconciler@"
 )
 
-// Handler returns true to acknowledge a message, and false to have RocketMQ retry it. The queue's offset stays before
-// the message until then, and also while the broker refuses the retry.
-type Handler func(body []byte, redelivered bool) bool
+var errNotJoined = errors.New("this consumer has not got its queues yet. If that lasts, create the group on every broker with `mqadmin updateSubGroup`")
 
-// Member is this process in one consumer group. Once it has joined, it lives until the process exits: the library's
-// Shutdown closes channels on which its pulls still send, which panics.
+// Member is this process in one consumer group, as a classic pulling consumer.
+//
+// It follows the routes, and keeps a [brokerLink] to each broker. A link takes this member's share of the broker's queues,
+// and runs a [queueConsumer] for each. So a broker that hangs holds up only its own queues.
 type Member struct {
 	cfg          setup
 	subscription subscription
-	instance     string
-	servers      *nameServers
-	brokers      map[string]*remoting.Peer // by address; only the checks use them, one at a time
-	routes       map[string]topicRoute     // by topic: the last one that the checks got
-	client       pushConsumer
+	id           string
+	heldBytes    atomic.Int64 // of the unfinished deliveries
 
-	mu          sync.Mutex
-	knownQueues map[string]int      // by topic: how many the last rebalance divided among the members
-	lostBrokers map[string][]string // by topic: those whose pulls wait on a broken connection
-}
+	joinedAt time.Time
+	leave    context.CancelFunc
+	running  sync.WaitGroup
 
-type pushConsumer interface {
-	// Start may be repeated. It then reads the routes, sends a heartbeat and rebalances.
-	Start() error
-	PersistConsumerOffset() error
+	mu     sync.Mutex
+	routes map[string]topicRoute  // by topic: the last one that a name server gave
+	links  map[string]*brokerLink // by broker name, because behind a proxy all have one address
+	// unrouted says why a topic has had no route yet.
+	unrouted map[string]error
 }
 
 // NewMembers returns one member for each group of the routes. It does not connect.
 func NewMembers(c config.RocketMQ) (members []*Member) {
-	c.SecretKeyFile = "" // The library keeps its key, and the checks must fail when it does.
 	groups := subscriptions(c)
 
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		c.ConsumerGroup = group
-		members = append(members, &Member{
-			cfg: setup{c}, subscription: groups[group], instance: "reconciler-" + rand.Text(), servers: newNameServers(setup{c}),
-			brokers: map[string]*remoting.Peer{}, routes: map[string]topicRoute{},
-			knownQueues: map[string]int{}, lostBrokers: map[string][]string{},
-		})
+		c.ReaderGroup = group // A consumer's account may use no other.
+		members = append(members, &Member{cfg: setup{c}, subscription: groups[group], id: memberIDPrefix + rand.Text()})
 	}
 
 	return members
 }
 
-// Join starts to consume. Call [Member.MayJoin] first.
-func (m *Member) Join(handle Handler) error {
-	client, err := consumer.NewPushConsumer(m.options()...)
-	if err != nil {
-		return fmt.Errorf("create the client of group %s: %w", m.cfg.ConsumerGroup, err)
+// Join passes messages to handle, which must not block, until [Member.Leave]. Call [Member.MayJoin] first.
+func (m *Member) Join(handle func(*Delivery)) {
+	ctx, cancel := context.WithCancel(context.Background())
+
+	m.joinedAt = time.Now()
+	m.leave = cancel
+	m.routes = map[string]topicRoute{}
+	m.links = map[string]*brokerLink{}
+	m.unrouted = map[string]error{}
+
+	for _, topic := range m.subscription.topics() {
+		m.unrouted[topic] = errNotJoined
 	}
 
-	consume := func(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
-		if handle(messages[0].Body, messages[0].ReconsumeTimes > 0) {
-			return consumer.ConsumeSuccess, nil
+	for _, topic := range m.pulledTopics() {
+		m.running.Go(func() { m.followRoute(ctx, topic, handle) })
+	}
+}
+
+// Leave stores the offsets and closes the connections, which gives the queues to the other members.
+func (m *Member) Leave() {
+	m.leave()
+	m.running.Wait()
+}
+
+func (m *Member) pulledTopics() []string { return append(m.subscription.topics(), m.cfg.retryTopic()) }
+
+// followRoute keeps the last route while the name servers are down, or have just restarted and know no broker yet.
+func (m *Member) followRoute(ctx context.Context, topic string, handle func(*Delivery)) {
+	servers := newNameServers(m.cfg)
+	defer servers.Close()
+
+	for again := true; again; again = pause(ctx, memberInterval) {
+		route, err := servers.route(ctx, topic)
+
+		m.mu.Lock()
+
+		if err == nil {
+			m.routes[topic] = route
+			delete(m.unrouted, topic)
+		} else if m.unrouted[topic] != nil {
+			m.unrouted[topic] = err
 		}
 
-		return consumer.ConsumeRetryLater, nil
-	}
-
-	for topic, tags := range m.subscription {
-		if err := client.Subscribe(topic, consumer.MessageSelector{Type: consumer.TAG, Expression: tags}, consume); err != nil {
-			return fmt.Errorf("subscribe to topic %s: %w", topic, err)
+		for name := range route.masters {
+			if m.links[name] == nil && (topic != m.cfg.retryTopic() || len(m.unrouted) == 0) { // Order topics come first.
+				link := newBrokerLink(m, name, handle)
+				m.links[name] = link
+				m.running.Go(func() { link.run(ctx) })
+			}
 		}
-	}
 
-	m.client = client
-	if err := client.Start(); err != nil {
-		return fmt.Errorf("join group %s: %w", m.cfg.ConsumerGroup, err)
+		m.mu.Unlock()
+	}
+}
+
+func (m *Member) currentRoutes() map[string]topicRoute {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	return maps.Clone(m.routes)
+}
+
+// Check reports why the member cannot pull.
+func (m *Member) Check() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	for _, topic := range m.subscription.topics() {
+		if err := m.checkTopic(topic); err != nil {
+			return m.explain(topic, err)
+		}
 	}
 
 	return nil
 }
 
-func (m *Member) options() []consumer.Option {
-	var servers []string
-	for _, address := range m.cfg.NameServers {
-		servers = append(servers, "http://"+address) // Without a scheme, the library refuses host names.
+func (m *Member) checkTopic(topic string) error {
+	if err := m.unrouted[topic]; err != nil {
+		return err
 	}
 
-	return []consumer.Option{
-		consumer.WithNsResolver(primitive.NewPassthroughResolver(servers)),
-		consumer.WithCredentials(primitive.Credentials{AccessKey: m.cfg.AccessKey, SecretKey: m.cfg.SecretKey}),
-		consumer.WithRemotingTimeout(m.cfg.DialTimeout, time.Minute, m.cfg.RequestTimeout), // One dial blocks all brokers.
-		consumer.WithGroupName(m.cfg.ConsumerGroup),
-		consumer.WithInstance(m.instance),
-		consumer.WithStrategy(m.allocate),
-		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
-		consumer.WithConsumeMessageBatchMaxSize(1),                           // A batch would fail as a whole.
-		consumer.WithConsumeGoroutineNums(2 * config.MaxConsumerConnections), // Each refused retry occupies one.
-		consumer.WithConsumeTimeout(math.MaxInt64),                           // After it, a held message would use a retry.
-		consumer.WithPullThresholdForTopic(maxBufferedMessages),
-		consumer.WithPullThresholdSizeForTopic(maxBufferedMiB),
-		withTagsInPulls[consumer.Option](),
+	route := m.routes[topic]
+	readable := int32(0)
+
+	for _, name := range slices.Sorted(maps.Keys(route.masters)) {
+		readable += route.readable[name]
+
+		switch err := m.links[name].check(); {
+		case route.masters[name] == "":
+			return fmt.Errorf("broker %s has no master", name)
+		case route.readable[name] < route.writable[name]:
+			return fmt.Errorf("broker %s: some queues take messages but cannot be read: correct the topic's permission and queue counts with `mqadmin updateTopic`", name)
+		case err != nil:
+			return fmt.Errorf("broker %s: %w", name, err)
+		}
 	}
+
+	if readable == 0 {
+		return errors.New("no queue can be read: allow reads with `mqadmin updateTopic`")
+	}
+
+	return nil
 }
 
-// withTagsInPulls sets an option that has no setter. Without it, a broker skips messages in two cases: it filters by
-// the tags of the group's newest member, and by the library's hash codes, which are wrong for non-ASCII tags.
-func withTagsInPulls[Option ~func(*Options), Options any]() Option {
-	return func(options *Options) {
-		reflect.ValueOf(options).Elem().FieldByName("PostSubscriptionWhenPull").SetBool(true)
-	}
-}
-
-// allocate divides a topic's queues as other clients do. It leaves out a lost broker's queues once, which restarts
-// their pulls. The library does not notice a broken connection, and would wait 30 seconds for their replies.
-func (m *Member) allocate(group, self string, queues []*primitive.MessageQueue, members []string) []*primitive.MessageQueue {
-	if len(queues) == 0 {
-		return nil
+func (m *Member) explain(topic string, err error) error {
+	switch {
+	case errors.Is(err, errNoRoute):
+		err = errors.New("no running broker has this topic: start the brokers, or create it with `mqadmin updateTopic`")
+	case remoting.IsDenied(err):
+		err = fmt.Errorf("check rocketmq.access_key and secret_key, and grant that account Sub and Get on the topic and the group: %w", err)
 	}
 
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	return fmt.Errorf("group %s cannot pull topic %s: %w", m.cfg.ConsumerGroup, topic, err)
+}
 
-	topic := queues[0].Topic
-	lost := m.lostBrokers[topic]
-	delete(m.lostBrokers, topic)
-
-	m.knownQueues[topic] = len(queues)
-	if len(lost) > 0 || !slices.Contains(members, self) {
-		delete(m.knownQueues, topic) // The next check asks for another rebalance.
+// pause reports false if ctx has ended first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
 	}
-
-	own := consumer.AllocateByAveragely(group, self, queues, members)
-
-	return slices.DeleteFunc(own, func(q *primitive.MessageQueue) bool { return slices.Contains(lost, q.BrokerName) })
-}
-
-// StoreOffsets sends the offsets to the brokers, which do not reply. A lost offset only repeats messages.
-func (m *Member) StoreOffsets() {
-	_ = m.client.PersistConsumerOffset() // It fails only before Start.
-}
-
-// Refresh does now what the library does every 20 to 30 seconds: see [pushConsumer]. It waits for the brokers' replies,
-// so they have received earlier offsets when it returns.
-func (m *Member) Refresh() {
-	_ = m.client.Start() // Only the first call can fail.
 }

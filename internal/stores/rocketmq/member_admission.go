@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
@@ -31,30 +34,33 @@ func (m *Member) MayJoin(ctx context.Context, now time.Time) error {
 
 // mayConsume needs every broker only for a new group. An established one must be able to restart while a broker is down.
 func (m *Member) mayConsume(ctx context.Context, topic string, now time.Time) error {
-	route, err := m.servers.route(ctx, topic)
+	servers := newNameServers(m.cfg)
+	defer servers.Close()
+
+	route, err := servers.route(ctx, topic)
 	if err != nil {
 		return err
 	}
 
-	established := false
+	var established atomic.Bool
 
 	err = m.askBrokers(route, func(name string, broker *remoting.Peer) error {
 		if err := m.checkGroupSettings(ctx, broker); err != nil {
 			return err
 		}
 
-		if _, err := m.alikeMembers(ctx, broker); err != nil {
+		if err := m.checkOtherMembers(ctx, broker); err != nil {
 			return err
 		}
 
 		found, err := m.hasOffsets(ctx, broker, topic, route.queues[name])
-		established = established || found
+		established.CompareAndSwap(false, found)
 
 		return err
 	})
 
 	switch {
-	case established && !errors.Is(err, ErrUnsafeGroup):
+	case established.Load() && !errors.Is(err, ErrUnsafeGroup):
 		return nil
 	case err != nil:
 		return err
@@ -65,36 +71,73 @@ func (m *Member) mayConsume(ctx context.Context, topic string, now time.Time) er
 	})
 }
 
+// askBrokers asks all masters of the route at once, and joins the errors.
+func (m *Member) askBrokers(route topicRoute, ask func(name string, broker *remoting.Peer) error) error {
+	names := slices.Sorted(maps.Keys(route.masters))
+	errs := make([]error, len(names))
+
+	var asking sync.WaitGroup
+
+	for i, name := range names {
+		if route.masters[name] == "" {
+			errs[i] = fmt.Errorf("broker %s has no master", name)
+			continue
+		}
+
+		asking.Go(func() {
+			broker := m.cfg.brokerPeer(name, route.masters[name])
+			defer broker.Close()
+
+			if err := ask(name, broker); err != nil {
+				errs[i] = fmt.Errorf("broker %s: %w", name, err)
+			}
+		})
+	}
+
+	asking.Wait()
+
+	return errors.Join(errs...)
+}
+
+// declines matches any code but those of an overload, because managed services refuse optional requests in their own ways.
+func declines(err error) bool {
+	_, refused := errors.AsType[*remoting.CodeError](err)
+
+	return refused && !remoting.IsCode(err, remoting.SystemBusy, remoting.FlowControl)
+}
+
 func (m *Member) checkGroupSettings(ctx context.Context, broker *remoting.Peer) error {
 	discards, err := broker.DiscardsRetries(ctx, m.cfg.ConsumerGroup)
 
 	switch {
-	case remoting.IsCode(err, remoting.NotSupported):
-		return fmt.Errorf("%w through a proxy: set rocketmq.name_servers to the name servers, or call seckill.place_order from a consumer of your own", ErrUnsafeGroup)
 	case discards:
 		return fmt.Errorf("%w in a group without a retry queue, because the broker discards failed messages: run `mqadmin updateSubGroup -b %s -g %s -q 1`",
 			ErrUnsafeGroup, broker.Addr(), m.cfg.ConsumerGroup)
-	case remoting.IsDenied(err): // A consumer's account is rarely allowed to list all groups.
+	case declines(err): // A proxy lists no groups, and a consumer's account is rarely allowed to.
 		return nil
 	default:
 		return err
 	}
 }
 
-// alikeMembers lists the online members, and fails if their subscription is not ours.
-func (m *Member) alikeMembers(ctx context.Context, broker *remoting.Peer) (remoting.ConsumerConnections, error) {
+// checkOtherMembers fails if the online members' subscription is known, and is not ours.
+func (m *Member) checkOtherMembers(ctx context.Context, broker *remoting.Peer) error {
 	members, err := broker.Consumers(ctx, m.cfg.ConsumerGroup)
+	if declines(err) {
+		return nil
+	}
+
 	if err != nil || len(members.Connections) == 0 {
-		return members, err
+		return err
 	}
 
 	theirs := subscriptionOf(members)
 	if !maps.Equal(theirs, m.subscription) {
-		return members, fmt.Errorf("%w %s beside members that subscribe to %s, because buyers' messages would be skipped: stop the old members first",
+		return fmt.Errorf("%w %s beside members that subscribe to %s, because buyers' messages would be skipped: stop the old members first",
 			ErrUnsafeGroup, m.subscription, theirs)
 	}
 
-	return members, nil
+	return nil
 }
 
 func (m *Member) hasOffsets(ctx context.Context, broker *remoting.Peer, topic string, queues int32) (bool, error) {
@@ -114,8 +157,17 @@ func (m *Member) hasOffsets(ctx context.Context, broker *remoting.Peer, topic st
 	}
 
 	groups, err := broker.GroupsOf(ctx, topic) // RocketMQ 4.9 answers 0 for any group.
+	if !declines(err) {
+		return slices.Contains(groups, m.cfg.ConsumerGroup), err
+	}
 
-	return slices.Contains(groups, m.cfg.ConsumerGroup), err
+	// A proxy lists no groups. Its zeros are stored ones if it gives none for a queue that does not exist.
+	_, invented, err := broker.ConsumerOffset(ctx, m.cfg.ConsumerGroup, topic, math.MaxInt16)
+	if declines(err) {
+		return false, nil
+	}
+
+	return err == nil && !invented, err
 }
 
 func (m *Member) refuseOldMessages(ctx context.Context, broker *remoting.Peer, topic string, queues int32, now time.Time) error {
@@ -130,15 +182,15 @@ func (m *Member) refuseOldMessages(ctx context.Context, broker *remoting.Peer, t
 			continue
 		}
 
-		storedMS, err := broker.EarliestStoreTime(ctx, topic, queue)
+		oldest, err := queueReader{peer: broker, topic: topic, queue: queue}.record(ctx, first)
 		if err != nil {
 			return err
 		}
 
-		age := now.Sub(time.UnixMilli(storedMS))
+		age := now.Sub(time.UnixMilli(oldest.StoreMS))
 		if age >= maxFirstMessageAge {
 			return fmt.Errorf("%w without offsets, because a message is %s old, and one from before the adoption could be ordered again. "+
-				"Use your previous consumer's group or a new topic, or create the group with `mqadmin updateSubGroup` and set its offsets. "+
+				"Use your previous consumer's group or a new topic, or create the group with `mqadmin updateSubGroup` and set its offsets, on a managed service in its console. "+
 				"On RocketMQ 5, choose a time after the adoption and before the first waiting buyer: `mqadmin resetOffsetByTime -n %[3]s -g %[4]s -t %[5]s -s UNIX_MILLISECONDS`. "+
 				"On 4.9, copy another group's: `mqadmin cloneGroupOffset -n %[3]s -s OTHER_GROUP -d %[4]s -t %[5]s`",
 				ErrUnsafeGroup, age.Round(time.Minute), m.cfg.NameServers[0], m.cfg.ConsumerGroup, topic)

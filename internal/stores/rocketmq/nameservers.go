@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,13 +43,16 @@ type topicRoute struct {
 	writable map[string]int32  // broker name → those that take messages
 	readable map[string]int32  // broker name → those that consumers may read
 
+	// pullable has, by broker name, what each name server gives as the master's address, or else a replica's.
+	pullable map[string][]string
+
 	forbidsReads map[string]bool // broker name → a name server says that the topic's permission does
 }
 
 func newTopicRoute() topicRoute {
 	return topicRoute{
 		masters: map[string]string{}, queues: map[string]int32{}, writable: map[string]int32{}, readable: map[string]int32{},
-		forbidsReads: map[string]bool{},
+		pullable: map[string][]string{}, forbidsReads: map[string]bool{},
 	}
 }
 
@@ -111,6 +116,10 @@ func (r *topicRoute) add(route remoting.Route) {
 	for _, b := range route.Brokers {
 		if master := b.Master(); master != "" || r.masters[b.Name] == "" {
 			r.masters[b.Name] = master
+		}
+
+		if ids := slices.Sorted(maps.Keys(b.Addrs)); len(ids) > 0 { // The master's id is 0.
+			r.pullable[b.Name] = append(r.pullable[b.Name], b.Addrs[ids[0]])
 		}
 	}
 	for _, q := range route.Queues {

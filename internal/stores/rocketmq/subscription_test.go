@@ -1,22 +1,6 @@
 package rocketmq
 
-import (
-	"testing"
-
-	"github.com/apache/rocketmq-client-go/v2/consumer"
-
-	"github.com/seckill/reconciler/internal/config"
-)
-
-// One option is set by reflection, so the compiler misses a change in the library. Nothing connects before Start.
-func TestTheLibraryAcceptsTagsInPulls(t *testing.T) {
-	t.Parallel()
-
-	_, err := consumer.NewPushConsumer(consumer.WithNameServer(config.Default().RocketMQ.NameServers), consumer.WithInstance(t.Name()), withTagsInPulls[consumer.Option]())
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+import "testing"
 
 func TestASubscriptionIsTheUnionOfItsTags(t *testing.T) {
 	t.Parallel()

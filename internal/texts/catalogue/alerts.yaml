@@ -985,3 +985,35 @@ SeckillGatewayReloadRefused:
   wait:
     en: Safe to wait until the next restart or change of tokens, unless a token has leaked.
     zh: 在下次重启或更换令牌之前可以等；令牌已泄露则不能等。
+
+SeckillConsumerNotReady:
+  title:
+    en: A built-in consumer cannot place orders
+    zh: 内置消费者无法下单
+  means:
+    en: It cannot pull messages or reach PostgreSQL, or all its calls fail. The buyers in its queues wait.
+    zh: 它无法拉取消息或连接 PostgreSQL，或者所有调用都失败。其队列中的用户在等待。
+  steps:
+    - en: Search that consumer's log for `consumer is not ready`, and follow the advice in that line.
+      zh: 在该消费者的日志中搜索 `consumer is not ready`，按其中的建议处理。
+    - en: Run `reconciler doctor`, which names locks and a missing standby.
+      zh: 执行 `reconciler doctor`，它会指出锁和缺失的备库。
+  wait:
+    en: No message is lost, and ordering resumes after the repair. Do not wait during a sale.
+    zh: 消息不会丢失，修复后会自动恢复下单。秒杀期间不能等。
+
+SeckillConsumerRetries:
+  title:
+    en: Built-in consumers keep handing messages back
+    zh: 内置消费者持续退回消息
+  means:
+    en: Some orders fail or wait for a lock, so their buyers stay queued. After 16 retries, a message is a dead letter.
+    zh: 部分订单失败或在等锁，这些用户一直处于排队状态。重试 16 次后，消息会成为死信。
+  steps:
+    - en: Search the consumers' logs for `an order failed`, which has the SQLSTATE and advice.
+      zh: 在消费者日志中搜索 `an order failed`，其中有 SQLSTATE 和处理建议。
+    - en: If `seckill_consume_errors_total` rises for `55P03`, run `reconciler doctor` to find the transaction that holds the lock.
+      zh: 如果 `seckill_consume_errors_total` 中的 `55P03` 在上升，执行 `reconciler doctor` 找出持有锁的事务。
+  wait:
+    en: Nothing is oversold. Fix it before those buyers' reservations expire.
+    zh: 不会超卖。请在这些用户的预占过期前解决。

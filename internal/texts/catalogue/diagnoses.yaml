@@ -373,6 +373,8 @@ create the view seckill.stock_evidence (docs/adopt/adopting.md): 请创建视图
 without the view seckill.stock_evidence, the checks sold_mismatch, offers_too_many and offers_too_few are off, so nobody is told if your stock table and Redis disagree (docs/adopt/adopting.md#7-add-the-stock-view): 没有视图 seckill.stock_evidence，sold_mismatch、offers_too_many 和 offers_too_few 三项检查不会执行，库存表与 Redis 不一致时不会有任何提示（docs/adopt/adopting.md#7-add-the-stock-view）
 check that the login can read seckill.stock_evidence: 请确认该账号可以读取 seckill.stock_evidence
 use a unique index on activity, SKU and user that leaves out cancelled orders (docs/adopt/adopting.md#one-order-per-buyer): 请在活动、SKU 和用户上建立不含已取消订单的唯一索引（docs/adopt/adopting.md#one-order-per-buyer）
+'the order table stores {columns} without a time zone, and the built-in consumer sets none: if your own sessions use another zone than the server''s, its orders are hours off, and a job may cancel them at once': 订单表的 {columns} 不带时区，而内置消费者没有设置时区：如果你自己的会话使用的时区与服务器不同，它创建的订单时间会相差数小时，可能立即被定时任务取消
+add your sessions' zone to consumer.postgres_url, such as timezone=Asia/Shanghai or timezone=UTC, and restart the consumer: 请在 consumer.postgres_url 中加上你的会话所用的时区，如 timezone=Asia/Shanghai 或 timezone=UTC，然后重启消费者
 'the unique index {index} includes cancelled orders: a buyer who cancels and buys again is queued and gets no order': 唯一索引 {index} 包含已取消的订单：用户取消后再次抢购，会进入排队却无法成单
 'the unique index {index} includes orders that the order view shows as inactive: a buyer who has one and buys again is queued and gets no order': '唯一索引 {index} 包含订单视图认为已失效的订单：这些用户再次抢购，会进入排队却无法成单'
 'as the table''s owner, create an index whose WHERE leaves out every inactive status. Use the same condition in your consumer''s check or ON CONFLICT clause, and then drop the old index': '请以表的所有者身份新建索引，用 WHERE 排除所有失效状态。在消费者的检查或 ON CONFLICT 子句中使用相同的条件，然后删除旧索引'
@@ -426,6 +428,7 @@ the consumer_group in rocketmq.routes: rocketmq.routes 中的 consumer_group
 the tag in rocketmq.routes: rocketmq.routes 中的 tag
 '{topic} on {n} brokers': '{topic}，位于 {n} 个 Broker'
 'no broker knows the consumer group {group}: every message looks unread': 所有 Broker 上都没有消费组 {group}：每条消息看起来都未被消费
+the consumer group {group} has neither members nor offsets yet, and a proxy does not tell whether it exists: 消费组 {group} 还没有成员和消费位点，通过 Proxy 无法确认它是否存在
 start the order consumer, or correct rocketmq.consumer_group: 请启动订单消费者，或修正 rocketmq.consumer_group
 start the order consumer, or correct {setting}: 请启动订单消费者，或修正 {setting}
 check the broker's ACL: 请检查 Broker 的访问控制

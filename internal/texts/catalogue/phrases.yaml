@@ -3609,6 +3609,11 @@ adopt.mark_shared_column:
 adopt.mark_redis_user:
   en: This user can only read. Name the daemon's own, such as seckill-daemon of deploy/redis/users.acl, and give its password.
   zh: 此用户只有读权限。请填写守护进程自己的用户（如 deploy/redis/users.acl 中的 seckill-daemon）及其密码。
+adopt.mark_consumer_zone:
+  en: >-
+    The order table stores {columns} without a time zone. If the consumer's zone is not that of your own sessions, its orders are hours off.
+    Add that zone to the URL below, such as timezone=Asia/Shanghai or timezone=UTC. JDBC uses the JVM's.
+  zh: 订单表的 {columns} 不带时区。如果消费者的时区与你自己的会话不同，订单时间会相差数小时。请把该时区加到下面的 URL 中，如 timezone=Asia/Shanghai 或 timezone=UTC。JDBC 使用 JVM 的时区。
 adopt.mark_primary:
   en: This server is a standby. Name the primary.
   zh: 此服务器是备库。请填写主库。

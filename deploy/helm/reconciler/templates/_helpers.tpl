@@ -150,6 +150,9 @@ app.kubernetes.io/component: consumer
 {{- $daemon := deepCopy (.Values.settings | default dict) }}
 {{- $settings := pick $daemon "log" }}
 {{- $_ := set $settings "rocketmq" (omit ($daemon.rocketmq | default dict) "access_key" "secret_key" "secret_key_file") }}
+{{- with $settings.rocketmq.tls }}
+  {{- $_ := set $settings.rocketmq "tls" (omit . "cert_file" "key_file") }}
+{{- end }}
 {{- $listen := dict "consumer" (dict "metrics_listen" ":8648") }}
 {{- toPrettyJson (mergeOverwrite $settings (deepCopy (.Values.consumer.settings | default dict)) $listen) }}
 {{- end }}

@@ -76,14 +76,23 @@ type Pulled struct {
 // waits for nothing and creates no group. The broker may return fewer than
 // limit. An empty reply is no error: Code says why it is empty.
 func (p *Peer) Pull(ctx context.Context, topic string, queue int32, offset int64, limit int) (Pulled, error) {
-	reply, err := p.Call(ctx, RequestPullMessage, map[string]string{
-		"consumerGroup": p.opts.ReaderGroup, "topic": topic, "queueId": itoa(queue), "queueOffset": itoa(offset),
-		"maxMsgNums": itoa(limit), "sysFlag": pullWithSubscription, "commitOffset": "0",
-		"suspendTimeoutMillis": "0", "subscription": "*", "subVersion": "0", "expressionType": "TAG",
-	}, nil)
+	reply, err := p.Call(ctx, RequestPullMessage, p.pullFields(topic, queue, offset, limit), nil)
 	if err != nil {
 		return Pulled{}, err
 	}
+
+	return p.pulled(reply, limit)
+}
+
+func (p *Peer) pullFields(topic string, queue int32, offset int64, limit int) map[string]string {
+	return map[string]string{
+		"consumerGroup": p.opts.ReaderGroup, "topic": topic, "queueId": itoa(queue), "queueOffset": itoa(offset),
+		"maxMsgNums": itoa(limit), "sysFlag": pullWithSubscription, "commitOffset": "0",
+		"suspendTimeoutMillis": "0", "subscription": "*", "subVersion": "0", "expressionType": "TAG",
+	}
+}
+
+func (p *Peer) pulled(reply *Command, limit int) (_ Pulled, err error) {
 	switch reply.Code {
 	case Success, PullNotFound, PullRetryImmediately, PullOffsetMoved:
 	default:
@@ -453,6 +462,16 @@ type ConsumerConnections struct {
 		ExpressionType string `json:"expressionType"`
 		SubString      string `json:"subString"`
 	} `json:"subscriptionTable"`
+}
+
+// Members counts each client once, although a proxy lists each of its connections.
+func (c ConsumerConnections) Members() int {
+	clients := map[string]bool{}
+	for _, connection := range c.Connections {
+		clients[connection.ClientID] = true
+	}
+
+	return len(clients)
 }
 
 // Consumers lists the clients of a group that are online at the broker. None

@@ -51,7 +51,7 @@ func encodeRecord(r remoting.Record, v2, v6 bool, body string) []byte {
 
 func sampleRecord() remoting.Record {
 	return remoting.Record{
-		Topic: "orders", QueueID: 3, QueueOffset: 1 << 40, LogOffset: 1 << 50, StoreMS: 1_700_000_000_000,
+		Topic: "orders", QueueID: 3, QueueOffset: 1 << 40, LogOffset: 1 << 50, StoreMS: 1_700_000_000_000, Retries: 2,
 		Properties: map[string]string{"KEYS": "reserve-order:a:v1 other", "TAGS": "t", "REAL_TOPIC": "%RETRY%g"},
 		Body:       []byte("body"),
 	}

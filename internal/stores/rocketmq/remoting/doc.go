@@ -1,5 +1,6 @@
 // Package remoting implements the requests of RocketMQ that the daemon makes. The official client library lacks those
-// that read a broker's state. It also verifies no certificate, so sends over TLS use this package too.
+// that read a broker's state. It also verifies no certificate, so sends over TLS use this package too,
+// as does the built-in consumer.
 //
 // A frame is
 //
@@ -12,7 +13,7 @@
 // Whatever arrives is untrusted: a frame that is too long, not JSON, or whose
 // lengths do not add up closes the connection with [ErrProtocol], and memory is
 // only taken for bytes that have arrived. Every call is bounded by its context
-// and by Options.CallTimeout.
+// and by Options.CallTimeout, to which a held pull adds its wait.
 //
 // Errors: [*CodeError] is the server's own refusal. [ErrProtocol] is a server
 // that does not keep to the protocol. [ErrLost] is a connection that broke with

@@ -33,9 +33,9 @@ const http2Settings = 4
 
 const flagResponse = 1
 
-// clientVersion is the remoting version that requests name: 4.9.4, which every
-// broker since understands.
-const clientVersion = 399
+// clientVersion is the remoting version that requests name: 4.9.5, the oldest that
+// some managed services let pull.
+const clientVersion = 403
 
 // Command is one request or reply.
 type Command struct {

@@ -82,6 +82,8 @@ type Options struct {
 	SecretKey func() string
 	// Broker is named in every request but a batch. A proxy needs that to pass a request on, and a broker ignores it.
 	Broker string
+	// Namespace is named in every request, as a managed service may demand.
+	Namespace string
 	// ReaderGroup is the group that pulls; default TOOLS_CONSUMER.
 	ReaderGroup string
 }
@@ -166,7 +168,11 @@ func StartSpan(ctx context.Context, code int, addr string) (context.Context, tra
 // bounded by ctx and by Options.CallTimeout, dialling and the wait for a free
 // slot included. Nothing is sent twice.
 func (p *Peer) Call(ctx context.Context, code int, ext map[string]string, body []byte) (*Command, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.opts.CallTimeout)
+	return p.callWithin(ctx, p.opts.CallTimeout, code, ext, body)
+}
+
+func (p *Peer) callWithin(ctx context.Context, limit time.Duration, code int, ext map[string]string, body []byte) (*Command, error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	ctx, span := StartSpan(ctx, code, p.addr)
 	defer span.End()
@@ -213,10 +219,16 @@ func (p *Peer) call(ctx context.Context, code int, ext map[string]string, body [
 }
 
 func (p *Peer) addressed(code int, ext map[string]string) map[string]string {
-	if p.opts.Broker == "" || code == RequestSendBatch {
-		return ext
+	named := map[string]string{}
+	if p.opts.Broker != "" && code != RequestSendBatch {
+		named["bname"] = p.opts.Broker
 	}
-	named := map[string]string{"bname": p.opts.Broker}
+
+	if p.opts.Namespace != "" {
+		named["ns"] = p.opts.Namespace
+		named["nsd"] = "true"
+	}
+
 	maps.Copy(named, ext)
 	return named
 }

@@ -30,6 +30,7 @@ type Record struct {
 	Properties  map[string]string
 	Body        []byte // as it is stored: see [Record.Text]
 	Compressed  bool
+	Retries     int32 // deliveries that have failed before
 }
 
 // maxText is the brokers' default limit for a message.
@@ -118,7 +119,8 @@ func decodeRecord(b []byte) (Record, error) {
 	f.skip(hostLen(sysFlag&flagBornHostV6 != 0))
 	r.StoreMS = f.i64()
 	f.skip(hostLen(sysFlag&flagStoreHostV6 != 0))
-	f.skip(4 + 8) // reconsume times, prepared transaction offset
+	r.Retries = f.i32()
+	f.skip(8) // prepared transaction offset
 	r.Body, r.Compressed = f.take(int64(f.i32())), sysFlag&flagCompressed != 0
 	topicLen := int64(f.u8())
 	if magic == magicV2 {
