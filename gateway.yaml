@@ -29,9 +29,8 @@ gateway:
   # line. Deploy a new key to all gateways before you roll to that version.
   # To read it from a file, set new_keys_file instead.
   new_keys: ""
-  # Connection string of a login that reads PostgreSQL's primary; empty for none. Without it,
-  # winners hear QUEUED until their order is marked in Redis, and buyers of a sale that Redis
-  # lacks get SYSTEM_BUSY instead of their order or a refusal.
+  # Connection string of a login that reads the orders on PostgreSQL's primary. Required. The
+  # service also starts and sells while PostgreSQL is down.
   # To read it from a file, set postgres_url_file instead.
   # A running gateway picks up changes to that file.
   postgres_url: ""

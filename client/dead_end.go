@@ -31,8 +31,8 @@ const (
 )
 
 // deadEndReads are shared by all requests at a dead end. Nothing is cached: an older read could refuse a buyer who has
-// since won at another gateway. Sales that are selling never wait for them: their two queries at a time do not count
-// toward [Options].MaxLookups.
+// since won at another gateway. Sales that are selling never wait for them: their two queries at a time are
+// apart from those of [pollReads].
 type deadEndReads struct {
 	queries  *rate.Limiter
 	registry *sharedReads[*registryRead]

@@ -296,12 +296,12 @@ func TestDeadEndsOfARolledSaleShareTheSameQueries(t *testing.T) {
 	}
 }
 
-func TestDeadEndsTakeNoLookupSlot(t *testing.T) {
+func TestDeadEndsHoldUpNoLookup(t *testing.T) {
 	t.Parallel()
 	s := newSoldShop(t)
 	asked, release := make(chan struct{}, 1), make(chan struct{})
 	catalog, _ := s.redisCatalog()
-	g := s.gatewayOf(s.rdb, catalog, client.Options{MaxLookups: 1, Orders: watchedOrders{s.consumer, func(sql string) {
+	g := s.gatewayOf(s.rdb, catalog, client.Options{Orders: watchedOrders{s.consumer, func(sql string) {
 		if strings.Contains(sql, "sale_versions") {
 			asked <- struct{}{}
 			<-release

@@ -77,7 +77,7 @@
 // gateway's own process, such as a CPU limit or a GC pause, count toward the wait in the queue, but not toward Budget.
 //
 // The caller's context ends only its own wait in the queue. A request that was not sent has reserved nothing, and a sent
-// request always returns its result. A lookup fails as busy if [Options].MaxLookups keeps it waiting for 100 ms.
+// request always returns its result. The repeat of a purchase that has an order waits up to 400 ms more, for [Options].Orders.
 //
 // # Consumer
 //

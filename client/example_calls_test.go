@@ -47,8 +47,9 @@ func ExampleNewGateway() {
 	var (
 		rdb     redis.UniversalClient // from client.Connect
 		catalog *client.Catalog       // from client.NewCatalog
+		orders  client.Querier        // a pool of connections to PostgreSQL's primary
 	)
-	gateway, err := client.NewGateway(rdb, catalog, client.Options{QueueWait: 5 * time.Second})
+	gateway, err := client.NewGateway(rdb, catalog, client.Options{Orders: orders, QueueWait: 5 * time.Second})
 	if err != nil {
 		log.Fatal(err)
 	}

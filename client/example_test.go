@@ -33,8 +33,13 @@ func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway 
 	if err != nil {
 		panic(err)
 	}
+	orders, err := pgxpool.New(context.Background(), "postgres://my_gateway@db.example.com/shop")
+	if err != nil {
+		panic(err)
+	}
+	defer orders.Close()
 	// Set QueueWait if the stock may take over a second to sell out: from about 5,000 units on one Redis node.
-	gateway, err := client.NewGateway(rdb, catalog, client.Options{QueueWait: 5 * time.Second})
+	gateway, err := client.NewGateway(rdb, catalog, client.Options{Orders: orders, QueueWait: 5 * time.Second})
 	if err != nil {
 		panic(err)
 	}

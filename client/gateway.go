@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/time/rate"
 
 	"github.com/seckill/reconciler/internal/stores/redisstore/deployment"
 	"github.com/seckill/reconciler/lua"
@@ -30,8 +31,9 @@ type Options struct {
 	// third; 0 means 300 ms, which is also the most. Negative: never, and no refusal is shared either.
 	SoldOutTTL time.Duration
 	Cooldown   time.Duration // until a stopped SKU lets one request through; 0: 3 s
-	// Orders is PostgreSQL for [Gateway.Lookup], and for purchases of a sale that Redis lacks. Its login must read
-	// seckill.reservation_claim and seckill.order_evidence on the primary; nil: Redis alone.
+	// Orders is PostgreSQL for [Gateway.Lookup], for a repeated purchase that has an order, and for sales that Redis lacks.
+	// Its login must read seckill.reservation_claim and seckill.order_evidence on the primary. Lookups keep at most one
+	// connection busy, and sales that Redis lacks two more. nil: Redis alone, whose answers about orders may be outdated.
 	Orders Querier
 	Logger *slog.Logger // logs stopped SKUs, sales that cannot be found, and store errors that no call returns; may be nil
 	// KeyPrefix is the daemon's redis.key_prefix; empty: "seckill:".
@@ -40,20 +42,8 @@ type Options struct {
 	// the time that the stock takes to sell out: set 5 s for more than about 5,000 units on one Redis node.
 	// Negative: no queue, retry check or shared refusals.
 	QueueWait time.Duration
-	// MaxLookups limits the concurrent queries of [Gateway.Lookup] to Orders; 0: 16. Negative: no limit.
-	// Sales that Redis lacks add up to two more, so give the pool two more connections.
-	MaxLookups int
 	// Messages is for a gateway with a custom order message or a send queue; may be nil.
 	Messages *MessageOptions
-	// CheckQueued makes [Gateway.Lookup] ask Orders about a queued reservation. Set it if your consumer does not mark
-	// its orders in Redis. It adds at most 20 queries per second, one at a time and beyond MaxLookups, so give the pool
-	// one more connection. A lookup waits at most 200 ms for them, and not at all while they fail or are too slow.
-	// It then answers [StateQueued].
-	CheckQueued bool
-	// CheckOrderNumber makes [Gateway.Lookup] take an order's number from Orders, because the one in Redis can be empty,
-	// temporary or, after a PostgreSQL failover, another buyer's. Concurrent lookups share the queries of CheckQueued, so
-	// a loop gets about 18 answers per second. Without an answer within 400 ms, Redis's number stands.
-	CheckOrderNumber bool
 }
 
 const defaultQueueWait = time.Second
@@ -65,7 +55,6 @@ func (o Options) withDefaults() (Options, error) {
 	o.Budget = min(o.Budget, forever)
 	o.QueueWait = cmp.Or(o.QueueWait, defaultQueueWait)
 	o.QueueWait = min(o.QueueWait, forever)
-	o.MaxLookups = cmp.Or(o.MaxLookups, 16)
 	for _, d := range []struct {
 		value    *time.Duration
 		name     string
@@ -113,7 +102,6 @@ type Gateway struct {
 
 	validSales bool // the source has validated its sales
 	admission  *admission
-	lookups    chan struct{} // one element for each query to Orders; nil without a limit
 	retryReads retryReads
 	signal     crowdSignal
 	clockReads *sharedReads[*clockRead]
@@ -122,7 +110,8 @@ type Gateway struct {
 	page       *pageReads
 	warnings   warnings
 
-	polls *pollReads
+	polls          *pollReads
+	retentionReads *rate.Limiter // see [Gateway.learnRetentions]
 
 	mu    sync.RWMutex
 	sales map[skuKey]*saleState
@@ -171,12 +160,10 @@ func NewGateway(rdb redis.UniversalClient, source ScopeSource, o Options) (*Gate
 	}
 	g.admission = &admission{g: g, worstCase: o.QueueWait + worstCaseBudgets*o.Budget, nodes: map[nodeKey]*node{}}
 	g.retryReads, g.deadEnds = g.newRetryReads(), g.newDeadEndReads()
-	g.polls = newPollReads(g.queryPolls)
+	g.polls = &pollReads{query: g.queryPolls}
+	g.retentionReads = rate.NewLimiter(1, 1)
 	g.master = newMasterProof(rdb, keys)
 	g.clockReads = newSharedReads(maxQueued, g.readNodeClock)
-	if o.MaxLookups > 0 {
-		g.lookups = make(chan struct{}, o.MaxLookups)
-	}
 	if o.SoldOutTTL > 0 {
 		g.notices = newNotices(rdb, o, g.onNotice)
 	}

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/advice"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // Query names a request or a reservation. With neither, it asks what the user holds: an active order in any retained
-// version, or else an undecided reservation, or else the newest outcome. It skips a cancelled order of a version that
-// has been replaced. A released reservation is no longer the user's, so poll with the id that was found.
+// version, or else an undecided reservation, or else the newest outcome. It skips a cancelled order whose unit
+// was returned, or whose version has been replaced.
+// A released reservation is no longer the user's, so poll with the id that was found.
 type Query struct {
 	ActivityID string
 	SKUID      string
@@ -23,13 +23,9 @@ type Query struct {
 	UserID        string
 	RequestID     string // or
 	ReservationID string
-	// CheckOrder makes a lookup by either id answer [StateOrderCancelled] as soon as [Options].Orders shows the order
-	// as inactive, although the user cannot buy again until its unit is resold. It shares the queries of
-	// [Options].CheckQueued, and Redis's answer stands if they fail.
-	CheckOrder bool
 	// WasQueued says that the request or reservation has been [StateQueued], and that Redis has lost it since. Its message
 	// may still become an order, so a lookup by either id asks [Options].Orders even if Redis has stored a refusal.
-	// It shares the same queries, and the error is a [*BusyError] if they fail.
+	// The error is a [*BusyError] if that fails.
 	WasQueued bool
 }
 
@@ -52,8 +48,8 @@ const (
 	StateOrderCreated State = "ORDER_CREATED"
 	StateReleasing    State = "RELEASING" // there will be no order, the unit is about to be released
 	StateReleased     State = "RELEASED"
-	// StateOrderCancelled means that the shop has cancelled the order. Redis says so once the unit is returned.
-	// The user may then buy again, with a new request id.
+	// StateOrderCancelled means that the shop has cancelled the order. Once its unit is returned, the user may buy
+	// again, with a new request id. Without [Options].Orders, a lookup says so only then.
 	StateOrderCancelled State = "ORDER_CANCELLED"
 )
 
@@ -63,7 +59,7 @@ type Found struct {
 	State         State
 	Scope         reservation.Scope
 	ReservationID string // "" for a request that was refused
-	OrderID       string // when there is an order; may be empty or outdated, see [Options].CheckOrderNumber
+	OrderID       string // when there is an order with a number; without [Options].Orders it may be outdated
 	// Reservation is Redis's; empty when only PostgreSQL knows it.
 	Reservation reservation.Reservation
 	// RequestID is empty if neither the query nor the store names it.
@@ -77,12 +73,12 @@ type Found struct {
 //
 // It searches every version that the source knows, and an order outranks a refusal or release in another one.
 // It asks Redis, and then PostgreSQL if [Options].Orders is set. Each store gets [Options].Timeout, and Redis at most
-// half of the time left in ctx. For a queued reservation it asks PostgreSQL only with [Options].CheckQueued.
-// A lookup by user shares that option's queries, even if it is off, to ask about replaced or missing versions.
+// half of the time left in ctx. Whatever it says about an order comes from the order view. If Redis has an answer, it
+// waits for the view at most 400 ms, and not at all while PostgreSQL fails or is too slow. Redis's answer then stands.
 //
 // While the truth is unknown the error is a [*BusyError], never [ErrNotFound]: if a store does not answer, if the Redis
-// node is a replica, if keys are missing while the request could still become an order, if the version on sale is
-// undecided, and beyond [Options].MaxLookups queries to PostgreSQL. In Redis, a sale that is over or has never existed
+// node is a replica, if keys are missing while the request could still become an order, and if the version on sale is
+// undecided. In Redis, a sale that is over or has never existed
 // looks like a lost one. The gateway needs [Options].Orders to tell them apart, and asks it in batches that all buyers share.
 func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	found, err := g.lookup(ctx, q)
@@ -97,10 +93,7 @@ func (g *Gateway) Lookup(ctx context.Context, q Query) (Found, error) {
 	return found, nil
 }
 
-var errNeedsOrders = &advice.Error{
-	ForLibrary: "set Options.Orders to tell an expired sale from a lost one",
-	ForService: "set gateway.postgres_url to tell an expired sale from a lost one",
-}
+var errNeedsOrders = errors.New("set Options.Orders to tell an expired sale from a lost one")
 
 func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 	if err := q.validate(); err != nil {
@@ -110,14 +103,11 @@ func (g *Gateway) lookup(ctx context.Context, q Query) (Found, error) {
 	if err != nil {
 		return Found{}, err
 	}
-	found, err := g.outcome(s)
-	switch {
+	switch _, err = g.outcome(s); {
 	case errors.Is(err, ErrNotFound):
 		return g.afterNothing(ctx, s)
-	case err == nil && found.State == StateQueued:
-		return g.checkQueued(ctx, s), nil
 	case err == nil:
-		return g.checkOrder(ctx, s), nil
+		return g.checkOutcome(ctx, s), nil
 	case errors.Is(err, errBucketMissing) && g.o.Orders == nil:
 		err = fmt.Errorf("%w; %w", err, errNeedsOrders)
 	case errors.Is(err, errBucketMissing) && q.byUser():
@@ -176,16 +166,12 @@ func (g *Gateway) searchStores(ctx context.Context, q Query, versions skuVersion
 
 // completeFromPostgres asks PostgreSQL where it may know better than Redis.
 func (g *Gateway) completeFromPostgres(ctx context.Context, s *search) error {
-	switch {
-	case g.o.Orders == nil:
-		return nil
-	case s.query.WasQueued && !s.query.byUser() && !s.holdsUnit():
-		return g.seekOrder(ctx, s)
-	case s.needsOrders():
-		return g.searchPostgres(ctx, s)
-	default:
+	wasQueued := s.query.WasQueued && !s.query.byUser() && !s.holdsUnit()
+	if g.o.Orders == nil || (!wasQueued && !s.needsOrders()) {
 		return nil
 	}
+
+	return g.searchPostgres(ctx, s, g.o.Timeout)
 }
 
 // outcome is the answer of a search that has read all it needs.
@@ -213,7 +199,7 @@ func (g *Gateway) mayHide(versions skuVersions, best *place) bool {
 // searchFailure names the kind of a [BusyError] for a search without an answer.
 func searchFailure(err error) string {
 	switch {
-	case errors.Is(err, errLookupLimit), errors.Is(err, errReadBacklog):
+	case errors.Is(err, errPollBacklog), errors.Is(err, errReadBacklog):
 		return KindOverloaded
 	case errors.Is(err, errBucketMissing):
 		return KindConfigMissing

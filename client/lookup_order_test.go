@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -20,65 +21,139 @@ func (r inRecovery) Query(ctx context.Context, sql string, args ...any) (pgx.Row
 	return r.Querier.Query(ctx, strings.ReplaceAll(sql, "pg_is_in_recovery()", "true"), args...)
 }
 
-func TestALookupTakesTheNumberFromTheOrder(t *testing.T) {
+// awaitOrder waits until a lookup by click, by reservation and by user, and a repeat of the purchase, all give a code and
+// an order number. A busy machine makes the gateway answer without PostgreSQL.
+func (s *sale) awaitOrder(g *client.Gateway, made client.Result, want, when string) {
+	s.t.Helper()
+
+	buyer := made.Request.UserID
+	repeat := made.Request
+	repeat.FirstAttempt = false
+
+	stacktest.Eventually(s.t, func() string {
+		replies := []client.Reply{client.ReplyToReserve(g.Reserve(s.t.Context(), repeat))}
+		for _, q := range []client.Query{s.byRequest(buyer), s.byID(buyer, made), s.byUser(buyer)} {
+			reply, _ := s.poll(g, q)
+			replies = append(replies, reply)
+		}
+
+		for _, reply := range replies {
+			if strings.TrimSpace(reply.Code+" "+reply.OrderID) != want || reply.Final == (want == "QUEUED") {
+				return fmt.Sprintf("%s: %s hears %+v, want %s", when, buyer, replies, want)
+			}
+		}
+
+		return ""
+	})
+}
+
+func TestWhatIsSaidOfAnOrderComesFromTheOrderView(t *testing.T) {
 	t.Parallel()
 
-	s := shopOn(t, "standalone", 1, 10)
+	const (
+		cancel = `UPDATE shop.orders SET status = 'CANCELLED' WHERE reservation_id = $1`
+		accept = `INSERT INTO seckill.accepted_difference VALUES ($1, 'order_created_without_order', '', '', 0, 0, '', '', '', '', '', '', '')`
+	)
+
+	s := shopOn(t, "standalone", 1, 20)
 	ctx := t.Context()
-	made := map[string]client.Result{}
-
-	for buyer, noted := range map[string]string{"same": "o-same", "empty": "", "temporary": "tmp-1", "lost": "o-same", "deleted": "o-deleted", "fenced": "o-fenced"} {
-		made[buyer] = s.accept(s.g, buyer)
-		s.must(s.rdb.HSet(ctx, reservation.DefaultKeyspace.Reservation(made[buyer].Scope, made[buyer].ReservationID), "status", "ORDER_CREATED", "order_id", noted).Err())
+	primary := s.gateway(s.rdb, client.Options{Orders: s.owner})
+	withoutPrimary := map[string]*client.Gateway{
+		"standby": s.gateway(s.rdb, client.Options{Orders: inRecovery{s.owner}}),
+		"down":    s.gateway(s.rdb, client.Options{Orders: saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t))}),
 	}
 
-	for _, buyer := range []string{"same", "empty", "temporary", "deleted"} {
-		_, err := s.order(reservation.NewOrderMessage(made[buyer].Reservation), "o-"+buyer)
-		s.must(err)
-	}
-
-	s.fence(made["fenced"])
-
-	_, err := s.owner.Exec(ctx, `DELETE FROM shop.orders WHERE order_id = 'o-deleted'`)
-	s.must(err)
-
-	for name, c := range map[string]struct {
-		orders client.Querier
-		want   map[string]string
+	for buyer, c := range map[string]struct {
+		noted      string
+		ordered    bool
+		then, want string
 	}{
-		"primary": {s.owner, map[string]string{"same": "o-same", "empty": "o-empty", "temporary": "o-temporary", "lost": "", "deleted": "o-deleted", "fenced": "o-fenced"}},
-		"standby": {inRecovery{s.owner}, map[string]string{"temporary": "o-temporary", "lost": "o-same"}},
-		"down":    {saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t)), map[string]string{"temporary": "tmp-1", "lost": "o-same"}},
+		"same":      {"o-same", true, "", "ORDER_CREATED o-same"},
+		"empty":     {"", true, "", "ORDER_CREATED o-empty"},
+		"temporary": {"tmp-1", true, "", "ORDER_CREATED o-temporary"},
+		"cancelled": {"o-cancelled", true, cancel, "ORDER_CANCELLED o-cancelled"},
+		"archived":  {"o-archived", true, `DELETE FROM shop.orders WHERE reservation_id = $1`, "ORDER_CREATED o-archived"},
+		"lost":      {"o-same", false, "", "QUEUED"},
+		"rejected":  {"o-same", false, `SELECT seckill.reject_reservation($1, 'sold out')`, "RELEASING"},
+		"accepted":  {"o-same", false, accept, "ORDER_CREATED"},
 	} {
-		g := s.gateway(s.rdb, client.Options{Orders: c.orders, CheckOrderNumber: true})
+		made := s.accept(s.g, buyer)
+		s.must(s.rdb.HSet(ctx, reservation.DefaultKeyspace.Reservation(made.Scope, made.ReservationID), "status", "ORDER_CREATED", "order_id", c.noted).Err())
 
-		for buyer, want := range c.want {
-			for _, q := range []client.Query{s.byRequest(buyer), s.byID(buyer, made[buyer]), s.byUser(buyer)} {
-				// A busy machine makes the gateway answer without PostgreSQL.
-				stacktest.Await(t, name+": "+buyer+" hears of order "+want, func() bool { return s.wantReply(g, q, repliedOrder).OrderID == want })
-			}
+		if c.ordered {
+			_, err := s.order(reservation.NewOrderMessage(made.Reservation), "o-"+buyer)
+			s.must(err)
+		}
+
+		if c.then != "" {
+			_, err := s.owner.Exec(ctx, c.then, made.ReservationID)
+			s.must(err)
+		}
+
+		s.awaitOrder(primary, made, c.want, "primary")
+
+		for name, g := range withoutPrimary {
+			s.awaitOrder(g, made, strings.TrimSpace("ORDER_CREATED "+c.noted), name)
 		}
 	}
 }
 
-// The shared query is paced, so a program that looks its winners up in a loop would crawl.
-func TestAnOrderInRedisCostsNoQueryUnlessTheProgramOptsIn(t *testing.T) {
+func TestALatePayerHearsOfTheOrder(t *testing.T) {
 	t.Parallel()
 
 	s := shopOfTwoRounds(t)
+	g := s.selling(1, client.Options{Orders: s.owner})
+	standby := s.selling(1, client.Options{Orders: inRecovery{s.owner}})
+	made := s.hold(1, "ann", "ORDER_CANCELLED")
+	s.wantReply(g, s.byUser("ann"), repliedNotFound, "the unit was returned")
+
+	var number string
+
+	s.must(s.owner.QueryRow(t.Context(), `UPDATE shop.orders SET status = 'PAID' RETURNING order_id`).Scan(&number))
+	s.awaitOrder(g, made, "ORDER_CREATED "+number, "paid late")
+
+	// To a standby, this looks like a cancellation that has not arrived yet.
+	s.wantReply(standby, s.byUser("ann"), repliedNotFound)
+	s.wantReply(standby, s.byRequest("ann"), repliedCancelled)
+}
+
+func TestAWinnerWhomRedisHasLostHearsOfTheOrder(t *testing.T) {
+	t.Parallel()
+
+	s := shopOn(t, "standalone", 1, 1)
+	ctx := t.Context()
+	g := s.gateway(s.rdb, client.Options{Orders: s.owner})
+	won := s.accept(s.g, "ann")
+
+	_, err := s.order(reservation.NewOrderMessage(won.Reservation), "o-1")
+	s.must(err)
+	s.lose(s.Sale, "ann", "reservation", "user", "result")
+	s.awaitReply(g, s.byUser("ann"), repliedNotFound, repliedOrder)
+
+	if again, err := g.Reserve(ctx, s.click("ann")); err != nil || again.State() != "SOLD_OUT" || again.Local {
+		t.Fatalf("%+v, %v; want a stored refusal", again, err)
+	}
+
+	s.awaitReply(g, s.byRequest("ann"), "SOLD_OUT stop final", repliedOrder)
+}
+
+func TestNoPurchaseAsksPostgresBeforeSoldOut(t *testing.T) {
+	t.Parallel()
+
+	s := shopOn(t, "standalone", 1, 1)
 	orders := &heldQueries{Querier: s.owner}
-	g := s.selling(1, client.Options{Orders: orders, CheckQueued: true})
-	ordered := s.hold(1, "ann", "order")
+	g := s.gateway(s.rdb, client.Options{Orders: orders})
 
-	byRequest := s.byUser("ann")
-	byRequest.RequestID = ordered.Reservation.RequestID
+	for _, buyer := range []string{"ann", "ann", "bob", "bob"} {
+		request := s.click(buyer)
+		request.FirstAttempt = false
 
-	for _, q := range []client.Query{byRequest, s.byID("ann", ordered), s.byUser("ann")} {
-		s.wantReply(g, q, repliedOrder)
+		_, err := g.Reserve(t.Context(), request)
+		s.must(err)
+	}
 
-		if n := orders.started.Load(); n != 0 {
-			t.Fatalf("%+v: %d queries", q, n)
-		}
+	if n := orders.started.Load(); n != 0 {
+		t.Errorf("%d queries", n)
 	}
 }
 
@@ -133,7 +208,7 @@ func TestARejectionWithoutAVersionKeepsThatOfItsReservation(t *testing.T) {
 	t.Parallel()
 
 	s := shopOfTwoRounds(t)
-	g := s.selling(1, client.Options{Orders: s.owner, CheckQueued: true})
+	g := s.selling(1, client.Options{Orders: s.owner})
 
 	for version := range 2 {
 		for _, hashLost := range []bool{false, true} {

@@ -20,7 +20,7 @@ func TestAQueuedBuyerHearsWhatPostgresHasDecided(t *testing.T) {
 
 	s := rolledShopOn(t, "standalone")
 	ctx := t.Context()
-	g := s.selling(1, client.Options{Orders: s.owner, CheckQueued: true})
+	g := s.selling(1, client.Options{Orders: s.owner})
 	made := map[string]client.Result{}
 
 	for i, buyer := range []string{"ordered", "rejected", "fenced", "waiting", "hidden"} {
@@ -48,9 +48,9 @@ func TestAQueuedBuyerHearsWhatPostgresHasDecided(t *testing.T) {
 	}
 
 	s.wantReply(g, s.byRequest("hidden"), repliedQueued, "another version is unreadable")
-	s.wantReply(s.selling(1, client.Options{Orders: s.owner}), s.byRequest("ordered"), repliedQueued, "without the option")
+	s.wantReply(s.selling(1, client.Options{}), s.byRequest("ordered"), repliedQueued, "without Orders")
 
-	down := s.selling(1, client.Options{Orders: saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t)), CheckQueued: true})
+	down := s.selling(1, client.Options{Orders: saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t))})
 	s.wantReply(down, s.byRequest("ordered"), repliedQueued, "PostgreSQL is down")
 }
 
@@ -58,17 +58,17 @@ func TestMarkingACancelledOrderDoesNotChangeTheAnswer(t *testing.T) {
 	t.Parallel()
 
 	s := shopOn(t, "standalone", 1, 1)
-	g := s.gateway(s.rdb, client.Options{Orders: s.owner, CheckQueued: true})
+	g := s.gateway(s.rdb, client.Options{Orders: s.owner})
 	message := reservation.NewOrderMessage(s.accept(g, "ann").Reservation)
 
 	_, err := s.order(message, "o-1")
 	s.must(err)
 	_, err = s.owner.Exec(t.Context(), `UPDATE shop.orders SET status = 'CANCELLED'`)
 	s.must(err)
-	s.awaitReply(g, s.byRequest("ann"), repliedQueued, repliedOrder)
+	s.awaitReply(g, s.byRequest("ann"), repliedQueued, repliedCancelled)
 
 	s.must(s.c.MarkOrderCreated(t.Context(), message, "o-1"))
-	s.wantReply(g, s.byRequest("ann"), repliedOrder, "after the mark")
+	s.awaitReply(g, s.byRequest("ann"), repliedOrder, repliedCancelled, "after the mark")
 }
 
 // heldQueries counts queries, and holds those about an id until its channel is closed.
@@ -96,15 +96,14 @@ func (h *heldQueries) Query(ctx context.Context, sql string, args ...any) (pgx.R
 	return h.Querier.Query(ctx, sql, args...)
 }
 
-func TestQueuedBuyersShareQueriesOfTheirOwn(t *testing.T) {
+func TestQueuedBuyersShareOneQuery(t *testing.T) {
 	t.Parallel()
 
 	const buyers = 200
 
 	s := shopOn(t, "standalone", 1, 2*buyers)
 	slow := make(chan struct{})
-	stuck := make(chan struct{})
-	orders := &heldQueries{Querier: s.owner, held: map[string]chan struct{}{s.ReservationID("made-up", "q-made-up"): stuck}}
+	orders := &heldQueries{Querier: s.owner, held: map[string]chan struct{}{}}
 
 	for i := range buyers {
 		orders.held[s.accept(s.g, user(i)).ReservationID] = slow
@@ -113,7 +112,7 @@ func TestQueuedBuyersShareQueriesOfTheirOwn(t *testing.T) {
 	_, err := s.order(reservation.NewOrderMessage(s.accept(s.g, user(0)).Reservation), "o-1")
 	s.must(err)
 
-	g := s.gateway(s.rdb, client.Options{Orders: orders, CheckQueued: true, MaxLookups: 1})
+	g := s.gateway(s.rdb, client.Options{Orders: orders})
 	pollAll := func() {
 		var crowd sync.WaitGroup
 		for i := 1; i < buyers; i++ {
@@ -122,38 +121,17 @@ func TestQueuedBuyersShareQueriesOfTheirOwn(t *testing.T) {
 		crowd.Wait()
 	}
 
-	var madeUp sync.WaitGroup
-	defer madeUp.Wait()
-	defer close(stuck)
-
-	madeUp.Go(func() { s.wantReply(g, s.byRequest("made-up"), repliedNotFound) })
-	stacktest.Await(t, "a made-up id to use up MaxLookups", func() bool { return orders.started.Load() == 1 })
 	stacktest.Await(t, "a query about the queued buyers", func() bool {
 		pollAll()
-		return orders.started.Load() > 1
+		return orders.started.Load() > 0
 	})
 	pollAll()
 
-	started := orders.started.Load() - 1
+	started := orders.started.Load()
 	if cancelled := orders.cancelled.Load(); started != 1 || cancelled != 0 {
 		t.Errorf("while PostgreSQL is slow, %d queries have started and %d were cancelled, want 1 and 0", started, cancelled)
 	}
 
 	close(slow)
 	s.awaitReply(g, s.byRequest(user(0)), repliedQueued, repliedOrder)
-
-	began := time.Now()
-	before := orders.started.Load()
-
-	for i := range 10 {
-		s.wantReply(g, s.byRequest(user(i+1)), repliedQueued)
-	}
-
-	pollAll()
-
-	// One query may have been let through before the count began.
-	queries := orders.started.Load() - before
-	if allowed := 3 + int64(20*time.Since(began).Seconds()); queries > allowed {
-		t.Errorf("%d queries, want at most %d", queries, allowed)
-	}
 }

@@ -11,10 +11,11 @@ import (
 )
 
 const (
-	repliedQueued   = "QUEUED poll"
-	repliedOrder    = "ORDER_CREATED stop final"
-	repliedBusy     = "SYSTEM_BUSY poll"
-	repliedNotFound = "NOT_FOUND stop"
+	repliedQueued    = "QUEUED poll"
+	repliedOrder     = "ORDER_CREATED stop final"
+	repliedCancelled = "ORDER_CANCELLED stop final"
+	repliedBusy      = "SYSTEM_BUSY poll"
+	repliedNotFound  = "NOT_FOUND stop"
 )
 
 func (s *sale) byUser(buyer string) client.Query {

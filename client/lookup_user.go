@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -15,7 +14,7 @@ import (
 //
 // Its first search reads only the user key of each version, and finds no outcome. It therefore passes every check that
 // NOT_FOUND must pass, which proves that no version hides a reservation. It then reads the reservations that those keys
-// name, and asks PostgreSQL where Redis may be outdated.
+// name, and asks PostgreSQL about them and about the buyer's other orders.
 
 var errUserKeyMalformed = errors.New("the user key does not hold a reservation id")
 
@@ -39,7 +38,6 @@ type holding struct {
 	place
 
 	replaced bool // a newer version has opened, so Redis no longer learns of a cancellation
-	inactive bool // PostgreSQL shows that its order is cancelled
 	doubtful bool // PostgreSQL has not confirmed its order, so a newer reservation may follow a cancellation
 }
 
@@ -57,13 +55,13 @@ const (
 
 func (h *holding) priority() priority {
 	switch rank := h.rank(); {
-	case rank == rankNothing, h.replaced && (h.inactive || rank == rankCancelled):
+	case rank == rankNothing, h.replaced && rank == rankCancelled:
 		return prioritySkipped
 	case h.err != nil:
 		return priorityUnknown
 	case rank == rankQueued:
 		return priorityUndecided
-	case rank != rankOrdered, h.inactive:
+	case rank != rankOrdered:
 		return priorityOutcome
 	case h.doubtful:
 		return priorityDoubtfulOrder
@@ -118,7 +116,7 @@ func (g *Gateway) readHoldings(ctx context.Context, s *search) (holdings []*hold
 	g.searchRedis(inRedis, searches...)
 
 	if newest := searches[0]; g.o.Orders != nil && newest.needsOrders() {
-		if err := g.searchPostgres(ctx, newest); err != nil {
+		if err := g.searchPostgres(ctx, newest, g.o.Timeout); err != nil {
 			newest.best().err = err
 		}
 	}
@@ -131,23 +129,11 @@ func (g *Gateway) readHoldings(ctx context.Context, s *search) (holdings []*hold
 	return holdings
 }
 
-// checkHoldings corrects the holdings from PostgreSQL, and adds the orders of versions that Redis lacks.
+// checkHoldings corrects the holdings from PostgreSQL, and adds the buyer's active orders that Redis does not show.
 func (g *Gateway) checkHoldings(ctx context.Context, s *search, holdings []*holding) []*holding {
-	checked := g.holdingsToCheck(s, holdings)
-	if len(checked) == 0 && !s.lacksVersion() {
-		return holdings
-	}
+	read := holdingsRead(s, holdings)
 
-	read := &pollRead{askedOnce: len(holdings) != 1 || holdings[0].rank() != rankQueued}
-	for _, h := range checked {
-		read.ids = append(read.ids, h.id)
-	}
-
-	if q := s.query; s.lacksVersion() {
-		read.buyer = &claims.Buyer{ActivityID: q.ActivityID, SKUID: q.SKUID, UserID: q.UserID}
-	}
-
-	if g.o.Orders == nil || !g.polls.do(ctx, read) {
+	if g.o.Orders == nil || !g.polls.try(ctx, read) {
 		for i, h := range holdings {
 			h.doubtful = i > 0
 		}
@@ -155,51 +141,57 @@ func (g *Gateway) checkHoldings(ctx context.Context, s *search, holdings []*hold
 		return holdings
 	}
 
-	for _, h := range checked {
-		if g.checksNumberOf(h) {
-			h.found.OrderID = read.orderNumber(h.id, h.found.OrderID)
-		}
-
-		h.correct(s.query, read.records)
+	for _, h := range holdings {
+		h.correct(s.query, read)
 	}
 
-	return append(holdings, g.lostOrders(ctx, s, read)...)
-}
-
-// holdingsToCheck leaves out a buyer's only reservation if it is in the current version, and decided without an order
-// whose number is to be checked.
-func (g *Gateway) holdingsToCheck(s *search, holdings []*holding) []*holding {
-	return slices.DeleteFunc(slices.Clone(holdings), func(h *holding) bool {
-		if h.rank() == rankQueued {
-			return !g.o.CheckQueued
+	if read.buyer == nil && !slices.ContainsFunc(holdings, (*holding).ordered) { // Redis's order is cancelled or lost
+		read = &pollRead{buyer: s.query.buyer(), askedOnce: true}
+		if !g.polls.try(ctx, read) {
+			return holdings
 		}
+	}
 
-		return len(holdings) == 1 && !h.replaced && !s.lacksVersion() && !g.checksNumberOf(h)
-	})
+	// A standby may not have the cancellation of an order whose unit Redis has returned.
+	outdated := func(h *holding) bool { return !read.primary && !h.incomplete }
+
+	return append(holdings, slices.DeleteFunc(g.activeOrders(ctx, s, read), outdated)...)
 }
 
-func (g *Gateway) checksNumberOf(h *holding) bool {
-	return g.o.CheckOrderNumber && h.rank() == rankOrdered && h.found.Source == FromRedis
+func (h *holding) ordered() bool { return h.rank() == rankOrdered }
+
+// holdingsRead asks about the buyer's other orders only if Redis shows none, which spares a winner one query.
+func holdingsRead(s *search, holdings []*holding) *pollRead {
+	read := &pollRead{askedOnce: len(holdings) != 1 || holdings[0].rank() != rankQueued, spare: len(holdings) == 0}
+
+	for _, h := range holdings {
+		read.ids = append(read.ids, h.id)
+
+		if h.ordered() {
+			read.noted = append(read.noted, h.id)
+		}
+	}
+
+	if len(read.noted) == 0 || s.lacksVersion() {
+		read.buyer = s.query.buyer()
+	}
+
+	return read
 }
 
 // correct applies PostgreSQL's record, unless that leaves the outcome unknown, as for a deleted or archived order.
-func (h *holding) correct(q Query, records map[string]reservation.Record) {
-	s := searchAt(h.place, q, h.id)
-	s.apply(records)
+func (h *holding) correct(q Query, read *pollRead) {
+	if h.ordered() {
+		h.found = read.correctOrder(h.found)
+		h.doubtful = h.replaced && len(read.records[h.id].Orders) == 0
 
-	recorded := s.best()
-	if recorded.err != nil {
-		h.doubtful = h.replaced
 		return
 	}
 
-	h.inactive = recorded.rank() == rankCancelled
+	s := searchAt(h.place, q, h.id)
+	s.apply(read.withoutFences())
 
-	switch h.rank() {
-	case rankOrdered: // Redis's answer stands until the unit is resold
-	case rankQueued:
-		h.found = asRedisWillShow(recorded.found, h.found)
-	default:
+	if recorded := s.best(); recorded.err == nil {
 		h.place = *recorded
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// lostOrders returns the buyer's active orders in retained versions, from a read that has been answered.
-func (g *Gateway) lostOrders(ctx context.Context, s *search, read *pollRead) (orders []*holding) {
+// activeOrders returns the buyer's active orders in retained versions, from a read that has been answered.
+func (g *Gateway) activeOrders(ctx context.Context, s *search, read *pollRead) (orders []*holding) {
 	g.learnRetentions(ctx, s, len(read.ordered) > 0)
 
 	for _, id := range read.ordered {
-		p, searched := s.placeOfOrder(id, purchase.Of(read.records[id]))
+		p, searched := s.placeOfOrder(id, read.records[id])
 		if !searched || !g.retentions.retained(p.sale) {
 			continue
 		}
@@ -38,14 +38,16 @@ func (g *Gateway) learnRetentions(ctx context.Context, s *search, hasOrder bool)
 		return
 	}
 
-	if q := s.query; hasOrder || g.polls.retentionReads.Allow() {
+	if q := s.query; hasOrder || g.retentionReads.Allow() {
 		g.rememberRetentions(g.readRegistry(ctx, q, pollWait), skuKey{q.ActivityID, q.SKUID})
 	}
 }
 
 // placeOfOrder finds the version in which the buyer's order was reserved. If the shop's tables have no version, the
-// request id shows it. If they have neither, the newest missing version is assumed.
-func (s *search) placeOfOrder(id string, o reservation.Order) (_ place, searched bool) {
+// request id shows it. If they have neither, the newest missing version is assumed, or else the newest that had
+// started when the order was claimed.
+func (s *search) placeOfOrder(id string, record reservation.Record) (_ place, searched bool) {
+	o := purchase.Of(record)
 	reservedIn := func(p place) bool {
 		switch {
 		case o.Version >= 0:
@@ -64,6 +66,11 @@ func (s *search) placeOfOrder(id string, o reservation.Order) (_ place, searched
 		i = slices.IndexFunc(places, reservedIn)
 	}
 
+	if i < 0 && o.Version < 0 && o.RequestID == "" && record.Claim != nil {
+		claimedMS := record.Claim.ClaimedAt.UnixMilli()
+		i = slices.IndexFunc(places, func(p place) bool { return p.age != later && p.startsAtMS > 0 && p.startsAtMS <= claimedMS })
+	}
+
 	if i < 0 {
 		return place{}, false
 	}
@@ -74,8 +81,12 @@ func (s *search) placeOfOrder(id string, o reservation.Order) (_ place, searched
 // lookupLostSale answers a lookup by user while the bucket on sale is missing. That bucket may hide a reservation, which
 // only an active order outranks.
 func (g *Gateway) lookupLostSale(ctx context.Context, s *search) (Found, error) {
-	if order := bestHolding(g.checkHoldings(ctx, s, nil)); order != nil {
-		return order.found, nil
+	read := &pollRead{buyer: s.query.buyer(), askedOnce: true}
+
+	if g.polls.try(ctx, read) {
+		if order := bestHolding(g.activeOrders(ctx, s, read)); order != nil {
+			return order.found, nil
+		}
 	}
 
 	return Found{}, s.places[0].busy(s.query, errBucketMissing)

@@ -2,9 +2,7 @@ package client_test
 
 import (
 	"fmt"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/seckill/reconciler/client"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
@@ -79,11 +77,12 @@ func TestALookupByUserTellsWhatTheBuyerHolds(t *testing.T) {
 		none     = "NOT_FOUND"
 		oldOrder = "ORDER_CREATED 1"
 		newOrder = "ORDER_CREATED 2"
+		unpaid   = "ORDER_CANCELLED 2"
 	)
 
 	s := shopOfTwoRounds(t)
-	healthy := s.selling(1, client.Options{Orders: s.owner, CheckQueued: true})
-	down := s.selling(1, client.Options{Orders: saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t)), CheckQueued: true})
+	healthy := s.selling(1, client.Options{Orders: s.owner})
+	down := s.selling(1, client.Options{Orders: saletest.Pool(t, "postgres://nobody@"+stacktest.DeadAddr(t))})
 	redisOnly := s.selling(1, client.Options{})
 
 	for _, tc := range []struct{ first, second, healthy, down, redisOnly string }{
@@ -103,13 +102,13 @@ func TestALookupByUserTellsWhatTheBuyerHolds(t *testing.T) {
 		{"QUEUED", "order", newOrder, newOrder, newOrder},
 		{"QUEUED", "unpaid", "QUEUED 1", newOrder, newOrder},
 		{"RELEASING", "RELEASING", "RELEASING 2", "SYSTEM_BUSY", "RELEASING 2"},
-		{"RELEASING", "unpaid", newOrder, newOrder, newOrder},
+		{"RELEASING", "unpaid", unpaid, newOrder, newOrder},
 		{"unpaid", none, none, oldOrder, oldOrder},
 		{"unpaid?", none, none, "QUEUED 1", "QUEUED 1"},
 		{"unpaid", "QUEUED", "QUEUED 2", "QUEUED 2", "QUEUED 2"},
 		{"unpaid", "RELEASING", "RELEASING 2", "SYSTEM_BUSY", oldOrder},
-		{none, "unpaid", newOrder, newOrder, newOrder},
-		{none, "unpaid?", newOrder, "QUEUED 2", "QUEUED 2"},
+		{none, "unpaid", unpaid, newOrder, newOrder},
+		{none, "unpaid?", unpaid, "QUEUED 2", "QUEUED 2"},
 		{none, "unlisted?", newOrder, "QUEUED 2", "QUEUED 2"},
 		{"unlisted?", "RELEASING", oldOrder, "QUEUED 1", "QUEUED 1"},
 	} {
@@ -128,7 +127,7 @@ func TestALookupByUserTellsWhatTheBuyerHolds(t *testing.T) {
 	s.awaitHolding(healthy, "bob", "QUEUED 2", deleted, s.hold(1, "bob", "QUEUED"))
 
 	nextOnlyListed := s.selling(0, client.Options{Orders: s.owner})
-	s.awaitHolding(nextOnlyListed, "ann", oldOrder, s.hold(0, "ann", "unpaid"))
+	s.awaitHolding(nextOnlyListed, "ann", "ORDER_CANCELLED 1", s.hold(0, "ann", "unpaid"))
 }
 
 func TestALookupByUserFindsTheOrderOfALostVersion(t *testing.T) {
@@ -164,37 +163,4 @@ func TestALookupByUserFindsTheOrderOfALostVersion(t *testing.T) {
 	_, err = s.owner.Exec(t.Context(), `DROP INDEX seckill.reservation_claim_by_user`)
 	s.must(err)
 	s.wantReply(g, s.byUser("ann"), repliedNotFound, "the schema has no index")
-}
-
-func TestPageViewsCostPostgresLittle(t *testing.T) {
-	t.Parallel()
-
-	s := rolledShopOn(t, "standalone")
-	orders := &heldQueries{Querier: s.owner}
-	g := s.selling(1, client.Options{Orders: orders, CheckQueued: true, CheckOrderNumber: true})
-
-	s.hold(1, "ann", "order")
-	s.wantReply(g, s.byUser("bob"), repliedNotFound)
-
-	if n := orders.started.Load(); n != 0 {
-		t.Errorf("%d queries while Redis knows everything", n)
-	}
-
-	for i := range 200 {
-		s.lose(s.versions[0], user(i), "meta")
-	}
-
-	began := time.Now()
-
-	var crowd sync.WaitGroup
-	for i := range 200 {
-		crowd.Go(func() { s.wantReply(g, s.byUser(user(i)), repliedNotFound) })
-		crowd.Go(func() { s.wantReply(g, s.byUser("ann"), repliedOrder) })
-	}
-	crowd.Wait()
-
-	queries := orders.started.Load()
-	if allowed := 2 + int64(20*time.Since(began).Seconds()); queries > allowed {
-		t.Errorf("%d queries about a lost version and an order, want at most %d", queries, allowed)
-	}
 }

@@ -1,26 +1,19 @@
 package client
 
-import (
-	"sync"
-	"time"
-)
+import "time"
 
 const (
 	// pollWait leaves a lookup time to read Redis and answer within a quarter of a second.
 	pollWait = 200 * time.Millisecond
-
-	// pollQueryInterval allows at most 20 queries in any second, although a batch may have two.
-	pollQueryInterval = time.Second / 18
-
-	// A batch is charged three times its duration, so batches of 78 ms start every 234 ms and use a third of one
-	// connection's time. The credit lets a few slow ones pass without a pause.
-	pollCostFactor = 3
-	pollCredit     = time.Second
-	// maxBudgetPause bounds how long lookups go without PostgreSQL once it has recovered.
-	maxBudgetPause = time.Second
-
-	// pollMemory is how long after its pause a batch says something about the next one.
+	// pollMemory is how long a batch says something about the next one.
 	pollMemory = time.Second
+	// probePause spaces the batches that only find out whether PostgreSQL has recovered.
+	probePause = 100 * time.Millisecond
+
+	// Spare reads earn 18 ms of the connection's time each second, and can save up 120 ms. That makes 1.2 seconds,
+	// or 2%, in any minute.
+	spareShare  = 0.018
+	spareCredit = 120 * time.Millisecond
 )
 
 // pollOutlook is what a lookup can expect of the next batch.
@@ -28,16 +21,14 @@ type pollOutlook int
 
 const (
 	pollTimely    pollOutlook = iota
-	pollLate                  // the running batch or the budget delays it too long
+	pollLate                  // it would not end in time
 	pollUnhealthy             // PostgreSQL has failed or is too slow, and only another batch can show that this is over
 )
 
-// pollBudget paces the batches of [pollReads], and predicts whether waiting for one is worthwhile.
-type pollBudget struct {
-	mu        sync.Mutex
-	began     time.Time // of the running batch; zero if there is none
-	nextStart time.Time
-	paidUntil time.Time // when the charges so far are paid off
+// pollHistory predicts whether waiting for a batch is worthwhile.
+type pollHistory struct {
+	began time.Time // of the running batch; zero if there is none
+	ended time.Time
 
 	failed       bool
 	lastDuration time.Duration
@@ -45,78 +36,56 @@ type pollBudget struct {
 	usualDuration time.Duration
 }
 
-// pause is how long the next batch must wait.
-func (b *pollBudget) pause() time.Duration {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	return time.Until(b.nextStart)
-}
-
-func (b *pollBudget) begin() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	if b.outdated() {
-		b.failed = false
-		b.lastDuration = 0
-		b.usualDuration = 0
+func (h *pollHistory) begin() {
+	if h.outdated() {
+		*h = pollHistory{}
 	}
 
-	b.began = time.Now()
-	if b.paidUntil.Before(b.began) {
-		b.paidUntil = b.began
-	}
-
-	b.nextStart = b.startAfter(1, b.usualDuration) // an estimate until the batch ends
+	h.began = time.Now()
 }
 
-func (b *pollBudget) end(queries int, err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+// end returns how long the batch took.
+func (h *pollHistory) end(err error) time.Duration {
+	took := time.Since(h.began)
+	*h = pollHistory{ended: time.Now(), failed: err != nil, lastDuration: took, usualDuration: min(h.lastDuration, took)}
 
-	took := time.Since(b.began)
-	b.nextStart = b.startAfter(queries, took)
-	b.paidUntil = b.began.Add(b.debt(took))
-	b.began = time.Time{}
-
-	b.failed = err != nil
-	b.usualDuration = min(b.lastDuration, took)
-	b.lastDuration = took
+	return took
 }
 
-// debt is what is unpaid, counted from the running batch's start, if that batch takes so long.
-func (b *pollBudget) debt(took time.Duration) time.Duration {
-	charged := b.paidUntil.Sub(b.began) + pollCostFactor*took
+func (h *pollHistory) running() bool { return !h.began.IsZero() }
 
-	return min(charged, took+maxBudgetPause+pollCredit)
-}
-
-// startAfter is when a batch may follow the running one.
-func (b *pollBudget) startAfter(queries int, took time.Duration) time.Time {
-	byCount := time.Duration(queries) * pollQueryInterval
-	byTime := b.debt(took) - pollCredit
-
-	return b.began.Add(max(took, byCount, byTime))
-}
-
-func (b *pollBudget) outdated() bool { return time.Since(b.nextStart) > pollMemory }
+func (h *pollHistory) outdated() bool { return !h.running() && time.Since(h.ended) > pollMemory }
 
 // outlook is for a lookup that can wait so long.
-func (b *pollBudget) outlook(wait time.Duration) pollOutlook {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	switch running := !b.began.IsZero(); {
-	case running && time.Since(b.began) >= pollWait:
-		return pollLate
-	case b.outdated():
+func (h *pollHistory) outlook(wait time.Duration) pollOutlook {
+	switch {
+	case h.outdated():
 		return pollTimely
-	case b.failed, b.usualDuration >= pollWait:
+	case h.failed, h.usualDuration >= pollWait:
 		return pollUnhealthy
-	case time.Until(b.nextStart)+b.usualDuration >= wait:
+	case !h.running():
+		return pollTimely
+	case time.Since(h.began) >= pollWait, 2*h.usualDuration-time.Since(h.began) >= wait: // the running batch, and its own
 		return pollLate
 	default:
 		return pollTimely
 	}
+}
+
+// spareBudget is the time that spare reads may still use. The zero value is full.
+type spareBudget struct {
+	used time.Duration
+	at   time.Time
+}
+
+func (b *spareBudget) unpaid() time.Duration {
+	earned := time.Duration(spareShare * float64(time.Since(b.at)))
+	return max(b.used-earned, 0)
+}
+
+func (b *spareBudget) exhausted() bool { return b.unpaid() >= spareCredit }
+
+// charge counts a stall only up to [pollWait], or one outage would stop the spare reads for minutes.
+func (b *spareBudget) charge(took time.Duration) {
+	*b = spareBudget{used: b.unpaid() + min(took, pollWait), at: time.Now()}
 }

@@ -2,13 +2,13 @@ package client
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
-
-	"github.com/seckill/reconciler/internal/rules/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -16,100 +16,202 @@ import (
 const (
 	pollIDsPerQuery = 8192
 	maxWaitingPolls = 2 * pollIDsPerQuery
+	// maxSparePolls keeps a batch of spare reads short, since the others wait for it.
+	maxSparePolls = 256
 )
 
-// pollReads asks PostgreSQL for lookups that already have an answer from Redis, which may be outdated.
-// All of them share one batch at a time. Nothing is cached, so a read that begins after a commit sees it.
-type pollReads struct {
-	batches *sharedReads[*pollRead]
-	budget  pollBudget
+var (
+	errPollBacklog = errors.New("not read: too many lookups wait for PostgreSQL; repeat the lookup")
+	errPollTimeout = errors.New("not read: PostgreSQL did not answer in time; repeat the lookup")
+)
 
-	retentionReads *rate.Limiter // see [Gateway.learnRetentions]
+// pollReads asks PostgreSQL for all lookups, one batch at a time, so they keep at most one connection busy. A batch
+// starts at once if none is running, and the reads that arrive meanwhile share the next one. Nothing is cached, so a read
+// that begins after a commit sees it.
+type pollReads struct {
+	query func(context.Context, []*pollRead) error
+
+	mu             sync.Mutex
+	regular, spare []*pollRead
+	serving        bool
+	history        pollHistory
+	budget         spareBudget
 }
 
 // pollRead is one lookup's part in a batch.
 type pollRead struct {
 	ids   []string
+	noted []string      // those of the ids that Redis shows as ordered
 	buyer *claims.Buyer // whose orders are wanted too; may be nil
-	// askedOnce means that no further poll will correct the answer, so the read also waits out a short pause of the budget.
+	// askedOnce means that no further poll will correct the answer, so the read also waits out a slow batch before its own.
 	askedOnce bool
+	// spare means that Redis shows no purchase, as for every loser of a rush. Such reads go last, within [spareBudget].
+	spare bool
 
-	ordered []string                      // the reservations of the buyer's orders
-	records map[string]reservation.Record // of the whole batch; nil after a failure
-	gone    map[string]bool               // of the whole batch: a primary has neither claim nor order
+	ordered  []string // the reservations of the buyer's orders
+	records  map[string]reservation.Record
+	primary  bool            // what a standby shows may be outdated
+	accepted map[string]bool // of the whole batch: an operator has accepted the loss of the order
+
+	err       error
+	done      chan struct{}
+	abandoned atomic.Bool
 }
 
-// orderNumber corrects the number that Redis has noted for a reservation's order. The shop may number an order after
-// the daemon has marked it, and a failover may lose the order and give its number to another buyer.
-func (r *pollRead) orderNumber(id, noted string) string {
-	record := r.records[id]
-
-	switch {
-	case r.gone[id]:
-		return ""
-	case len(record.Orders) == 0, slices.ContainsFunc(record.Orders, func(o reservation.Order) bool { return o.OrderID == noted }):
-		return noted
-	default:
-		return purchase.Of(record).OrderID
-	}
-}
-
-// newPollReads takes a function that answers a batch, and returns the number of its queries.
-func newPollReads(query func(context.Context, []*pollRead) (int, error)) *pollReads {
-	p := &pollReads{retentionReads: rate.NewLimiter(1, 1)}
-
-	p.batches = newSharedReads(pollIDsPerQuery, func(ctx context.Context, reads ...*pollRead) {
-		p.budget.begin()
-		p.budget.end(query(ctx, reads))
+// withoutFences returns the records except mere fences. The daemon acts on a fence only after it has verified the
+// server, and Redis shows when it has.
+func (r *pollRead) withoutFences() map[string]reservation.Record {
+	records := maps.Clone(r.records)
+	maps.DeleteFunc(records, func(_ string, record reservation.Record) bool {
+		return len(record.Orders) == 0 && record.Claim.Outcome == reservation.OutcomeFenced
 	})
-	p.batches.capacity = maxWaitingPolls
-	p.batches.linger = func(int) time.Duration { return p.budget.pause() }
 
-	return p
+	return records
 }
 
-// do reports whether the read was answered. Otherwise it may still be in use, and must not be touched.
-// It does not wait in vain, because a waiting lookup holds one of the shop's workers, which purchases need too.
-func (p *pollReads) do(ctx context.Context, read *pollRead) bool {
+// try is for a lookup that has an answer from Redis, and reports whether the read was answered. Otherwise it may still be
+// in use, and must not be touched. It does not wait in vain, because a waiting lookup holds one of the shop's workers,
+// which purchases need too.
+func (p *pollReads) try(ctx context.Context, read *pollRead) bool {
 	wait := pollWait
-	if pause := p.budget.pause(); read.askedOnce && pause > 0 {
-		wait += min(pause, pollWait)
+	if read.askedOnce {
+		wait += pollWait
 	}
 
-	switch p.budget.outlook(wait) {
-	case pollTimely:
-		return p.await(ctx, read, wait)
-	case pollUnhealthy:
-		p.batches.inBackground(ctx, "", read)
-		return false
+	p.mu.Lock()
+	outlook := p.history.outlook(wait)
+	probes := outlook == pollUnhealthy && !read.spare && !p.serving && time.Since(p.history.ended) >= probePause
+	queued := (outlook == pollTimely || probes) && p.enqueue(ctx, read)
+	p.mu.Unlock()
+
+	return queued && !probes && read.wait(ctx, wait) == nil
+}
+
+// await is [pollReads.try] for a lookup that has no answer without the read, and so waits for a slow batch too.
+func (p *pollReads) await(ctx context.Context, read *pollRead, wait time.Duration) error {
+	p.mu.Lock()
+	queued := p.enqueue(ctx, read)
+	p.mu.Unlock()
+
+	if !queued {
+		return errPollBacklog
+	}
+
+	return read.wait(ctx, wait)
+}
+
+// enqueue reports whether there was room. The caller holds the mutex.
+func (p *pollReads) enqueue(ctx context.Context, read *pollRead) bool {
+	switch {
+	case read.spare && len(p.spare) < maxSparePolls && !p.budget.exhausted():
+		p.spare = append(p.spare, read)
+	case !read.spare && len(p.regular) < maxWaitingPolls:
+		p.regular = append(p.regular, read)
 	default:
 		return false
 	}
+
+	read.done = make(chan struct{})
+
+	if !p.serving {
+		p.serving = true
+		go p.serve(context.WithoutCancel(ctx))
+	}
+
+	return true
 }
 
-// await is [pollReads.do] for a lookup that has no answer without the read, and so waits for a slow batch too.
-func (p *pollReads) await(ctx context.Context, read *pollRead, wait time.Duration) bool {
-	err := p.batches.do(ctx, "", read, max(len(read.ids), 1), wait)
-	return err == nil && read.records != nil
+func (r *pollRead) wait(ctx context.Context, wait time.Duration) error {
+	defer r.abandoned.Store(true)
+
+	select {
+	case <-r.done:
+		return r.err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(wait):
+		return errPollTimeout
+	}
 }
 
-func (g *Gateway) queryPolls(ctx context.Context, reads []*pollRead) (int, error) {
+// serve gives the spare reads a turn after each regular batch. A rush never lets the regular queue run empty.
+func (p *pollReads) serve(ctx context.Context) {
+	for p.keepsServing() {
+		p.runBatch(ctx, &p.regular)
+		p.runBatch(ctx, &p.spare)
+	}
+}
+
+func (p *pollReads) keepsServing() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.serving = len(p.regular)+len(p.spare) > 0
+
+	return p.serving
+}
+
+func (p *pollReads) runBatch(ctx context.Context, queue *[]*pollRead) {
+	batch := p.beginBatch(queue)
+	if len(batch) == 0 {
+		return
+	}
+
+	err := p.query(ctx, batch)
+
+	p.mu.Lock()
+	if took := p.history.end(err); queue == &p.spare {
+		p.budget.charge(took)
+	}
+	p.mu.Unlock()
+
+	for _, read := range batch {
+		read.err = err
+		close(read.done)
+	}
+}
+
+// beginBatch takes the reads of one batch out of the queue.
+func (p *pollReads) beginBatch(queue *[]*pollRead) (batch []*pollRead) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	taken := 0
+
+	for size := 0; taken < len(*queue) && size < pollIDsPerQuery; taken++ {
+		switch read := (*queue)[taken]; {
+		case read.abandoned.Load():
+		case read.spare && p.budget.exhausted(): // the batch before has used it up
+			read.err = errPollBacklog
+			close(read.done)
+		default:
+			batch = append(batch, read)
+			size += max(len(read.ids), 1)
+		}
+	}
+
+	*queue = slices.Delete(*queue, 0, taken)
+
+	if len(batch) > 0 {
+		p.history.begin()
+	}
+
+	return batch
+}
+
+func (g *Gateway) queryPolls(ctx context.Context, reads []*pollRead) error {
 	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
 	defer cancel()
 
-	queries, err := answerPolls(ctx, g.o.Orders, reads)
-	g.warnings.queued.report(ctx, err)
+	err := answerPolls(ctx, g.o.Orders, reads)
+	g.warnings.orders.report(ctx, err)
 
-	return queries, err
+	return err
 }
 
-func answerPolls(ctx context.Context, db Querier, reads []*pollRead) (queries int, _ error) {
-	if slices.ContainsFunc(reads, func(r *pollRead) bool { return r.buyer != nil }) {
-		queries++
-
-		if err := findOrdered(ctx, db, reads); err != nil {
-			return queries, err
-		}
+func answerPolls(ctx context.Context, db Querier, reads []*pollRead) error {
+	if err := findOrdered(ctx, db, reads); err != nil {
+		return err
 	}
 
 	var ids []string
@@ -118,37 +220,25 @@ func answerPolls(ctx context.Context, db Querier, reads []*pollRead) (queries in
 		ids = append(ids, r.ordered...)
 	}
 
-	if len(ids) > 0 {
-		queries++
-	}
-
 	slices.Sort(ids)
-	ids = slices.Compact(ids)
 
-	records, primary, err := claims.ReadWithRole(ctx, db, ids)
+	records, primary, err := claims.ReadWithRole(ctx, db, slices.Compact(ids))
 	if err != nil {
-		return queries, err
+		return err
 	}
 
-	gone := map[string]bool{}
+	for _, r := range reads {
+		r.primary = primary
+		r.records = map[string]reservation.Record{}
 
-	for _, id := range ids {
-		if _, recorded := records[id]; primary && !recorded {
-			gone[id] = true
+		for _, id := range slices.Concat(r.ids, r.ordered) {
+			if record, found := records[id]; found {
+				r.records[id] = record
+			}
 		}
 	}
 
-	// The daemon acts on a fence only after it has verified the server. Redis shows when it has.
-	maps.DeleteFunc(records, func(_ string, r reservation.Record) bool {
-		return len(r.Orders) == 0 && r.Claim != nil && r.Claim.Outcome == reservation.OutcomeFenced
-	})
-
-	for _, r := range reads {
-		r.records = records
-		r.gone = gone
-	}
-
-	return queries, nil
+	return findAccepted(ctx, db, reads)
 }
 
 func findOrdered(ctx context.Context, db Querier, reads []*pollRead) error {
@@ -160,10 +250,11 @@ func findOrdered(ctx context.Context, db Querier, reads []*pollRead) error {
 		}
 	}
 
-	ordered, err := claims.OrderedBy(ctx, db, buyers)
-	if err != nil {
-		return err
+	if len(buyers) == 0 {
+		return nil
 	}
+
+	ordered, err := claims.OrderedBy(ctx, db, buyers)
 
 	for _, r := range reads {
 		if r.buyer != nil {
@@ -171,5 +262,30 @@ func findOrdered(ctx context.Context, db Querier, reads []*pollRead) error {
 		}
 	}
 
-	return nil
+	return err
+}
+
+// findAccepted asks only about the orders that Redis shows and the primary lacks.
+func findAccepted(ctx context.Context, db Querier, reads []*pollRead) error {
+	var lost []string
+
+	for _, r := range reads {
+		for _, id := range r.noted {
+			if r.primary && orderIsLost(r.records[id]) {
+				lost = append(lost, id)
+			}
+		}
+	}
+
+	if len(lost) == 0 {
+		return nil
+	}
+
+	accepted, err := claims.AcceptedLosses(ctx, db, lost)
+
+	for _, r := range reads {
+		r.accepted = accepted
+	}
+
+	return err
 }

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/seckill/reconciler/reservation"
 )
 
 // polledStore stands in for PostgreSQL, and counts what a steady flow of polls costs both sides.
@@ -22,14 +20,13 @@ type polledStore struct {
 }
 
 type storeBehavior struct {
-	takes   time.Duration
-	queries int
-	err     error
+	takes time.Duration
+	err   error
 }
 
 type pollTally struct {
-	polls, answered, queries int
-	busy, waitedInVain       time.Duration
+	polls, answered, queries      int
+	busy, spareBusy, waitedInVain time.Duration
 }
 
 func newPolledStore(t *testing.T) *polledStore {
@@ -37,32 +34,30 @@ func newPolledStore(t *testing.T) *polledStore {
 	t.Cleanup(func() { time.Sleep(time.Minute) }) // for the last batch
 
 	s := &polledStore{}
-	s.polls = newPollReads(s.query)
+	s.polls = &pollReads{query: s.query}
 
 	return s
 }
 
-func (s *polledStore) query(_ context.Context, reads []*pollRead) (int, error) {
+func (s *polledStore) query(_ context.Context, reads []*pollRead) error {
 	s.mu.Lock()
 	b := s.behavior
-	s.tally.queries += b.queries
+	s.tally.queries++
 	s.tally.busy += b.takes
+
+	if reads[0].spare {
+		s.tally.spareBusy += b.takes
+	}
 	s.mu.Unlock()
 
 	time.Sleep(b.takes)
 
-	if b.err == nil {
-		for _, r := range reads {
-			r.records = map[string]reservation.Record{}
-		}
-	}
-
-	return b.queries, b.err
+	return b.err
 }
 
 func (s *polledStore) poll(ctx context.Context) {
 	began := time.Now()
-	answered := s.polls.do(ctx, &pollRead{askedOnce: s.askedOnce})
+	answered := s.polls.try(ctx, &pollRead{askedOnce: s.askedOnce})
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,12 +96,12 @@ func (s *polledStore) run(ctx context.Context, b storeBehavior, span time.Durati
 func TestPollsDoNotWaitForAnUnhealthyPostgres(t *testing.T) {
 	t.Parallel()
 
-	healthy := storeBehavior{time.Millisecond, 1, nil}
+	healthy := storeBehavior{time.Millisecond, nil}
 
 	for name, fault := range map[string]storeBehavior{
-		"silent":   {2 * time.Second, 1, context.DeadlineExceeded},
-		"refusing": {time.Millisecond, 1, errors.New("refused")},
-		"slow":     {300 * time.Millisecond, 1, nil},
+		"silent":   {2 * time.Second, context.DeadlineExceeded},
+		"refusing": {time.Millisecond, errors.New("refused")},
+		"slow":     {300 * time.Millisecond, nil},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx := t.Context()
@@ -133,18 +128,18 @@ func TestPollsDoNotWaitForAnUnhealthyPostgres(t *testing.T) {
 	}
 }
 
-func TestPollsThatAreAskedOnceWaitOutTheBudget(t *testing.T) {
+func TestPollsThatAreAskedOnceWaitOutASlowBatch(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {
 		s := newPolledStore(t)
 		s.askedOnce = true
 
-		if got := s.run(t.Context(), storeBehavior{78 * time.Millisecond, 1, nil}, 10*time.Second); got.answered != got.polls {
+		if got := s.run(t.Context(), storeBehavior{150 * time.Millisecond, nil}, 10*time.Second); got.answered != got.polls {
 			t.Errorf("%+v, want all answered", got)
 		}
 
-		silent := storeBehavior{2 * time.Second, 1, context.DeadlineExceeded}
+		silent := storeBehavior{2 * time.Second, context.DeadlineExceeded}
 		s.run(t.Context(), silent, time.Second)
 
 		if got := s.run(t.Context(), silent, 10*time.Second); got.waitedInVain > 0 {
@@ -153,27 +148,76 @@ func TestPollsThatAreAskedOnceWaitOutTheBudget(t *testing.T) {
 	})
 }
 
-func TestPollsUseAThirdOfAConnectionAtMost(t *testing.T) {
+func TestAPollWaitsOnlyForItsOwnQuery(t *testing.T) {
 	t.Parallel()
 
-	const seconds = 30
+	synctest.Test(t, func(t *testing.T) {
+		s := newPolledStore(t)
+		s.behavior.takes = time.Millisecond
+		began := time.Now()
 
-	for millis, minAnsweredPercent := range map[int]int{1: 100, 20: 100, 45: 100, 78: 50, 150: 10, 450: 0} {
-		for _, queries := range []int{1, 2} {
-			synctest.Test(t, func(t *testing.T) {
-				b := storeBehavior{time.Duration(millis) * time.Millisecond, queries, nil}
-				s := newPolledStore(t)
-				s.run(t.Context(), b, 2*time.Second)
-
-				got := s.run(t.Context(), b, seconds*time.Second)
-				if got.busy > seconds*time.Second*35/100 || got.queries > 20*seconds {
-					t.Errorf("%+v: %+v exceeds the budget", b, got)
-				}
-
-				if 100*got.answered < minAnsweredPercent*got.polls || got.waitedInVain > 0 {
-					t.Errorf("%+v: %+v, want %d%% answered, and no wait for the others", b, got, minAnsweredPercent)
-				}
-			})
+		for range 1000 {
+			s.poll(t.Context())
 		}
+
+		if took := time.Since(began); took != time.Second || s.tally.answered != 1000 {
+			t.Errorf("%+v in %s, want all answered in the queries' own time", s.tally, took)
+		}
+	})
+}
+
+func TestPollsKeepOneConnectionBusyAtMost(t *testing.T) {
+	t.Parallel()
+
+	for millis, minAnsweredPercent := range map[int]int{1: 100, 20: 100, 78: 100, 150: 10, 450: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			b := storeBehavior{time.Duration(millis) * time.Millisecond, nil}
+			s := newPolledStore(t)
+			s.run(t.Context(), b, 2*time.Second)
+
+			began := time.Now()
+
+			got := s.run(t.Context(), b, 30*time.Second)
+			if got.busy > time.Since(began)+b.takes {
+				t.Errorf("%+v: %+v in %s", b, got, time.Since(began))
+			}
+
+			if 100*got.answered < minAnsweredPercent*got.polls || got.waitedInVain > 0 {
+				t.Errorf("%+v: %+v, want %d%% answered, and no wait for the others", b, got, minAnsweredPercent)
+			}
+		})
+	}
+}
+
+func TestACrowdOfLosersUsesTwoPercentOfAConnection(t *testing.T) {
+	t.Parallel()
+
+	for _, millis := range []time.Duration{1, 5, 40} {
+		synctest.Test(t, func(t *testing.T) {
+			b := storeBehavior{millis * time.Millisecond, nil}
+			s := newPolledStore(t)
+			s.behavior = b
+			end := time.Now().Add(time.Minute)
+
+			var losers sync.WaitGroup
+
+			for range 10 {
+				losers.Go(func() {
+					for ; time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+						began := time.Now()
+						if !s.polls.try(t.Context(), &pollRead{spare: true, askedOnce: true}) && time.Since(began) > 2*b.takes {
+							t.Errorf("%+v: a loser waited %s in vain", b, time.Since(began))
+						}
+					}
+				})
+			}
+
+			got := s.run(t.Context(), b, time.Minute)
+			losers.Wait()
+
+			if limit := time.Minute / 50; got.spareBusy > limit+b.takes || got.spareBusy < limit/2 || got.answered != got.polls {
+				t.Errorf("%+v: %+v, want up to %s for the losers, and all others answered", b, got, limit)
+			}
+		})
 	}
 }

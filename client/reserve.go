@@ -46,7 +46,7 @@ type Result struct {
 	// Local: Redis has not stored this refusal. It comes from the sold-out hint or the retry check, or is shared with
 	// another request while the bucket is not selling. It is not final: the same request may be made again, as a retry.
 	Local bool
-	// Reservation is set when the request was accepted.
+	// Reservation is set when the request was accepted. Of a cancelled order, it has at most the OrderID.
 	Reservation reservation.Reservation
 
 	made  bool      // this call made the reservation
@@ -114,7 +114,8 @@ const reserveAttempts = 2
 // and shares a pipeline with others. After that the worst case is three times [Options].Budget: two attempts, and
 // reading the reservation of a replay. Time in which the process itself is stalled does not count toward a budget.
 // A retry may also wait for shared reads: of the SKU's other versions first, and of current_version before a refusal.
-// If Redis lacks the sale, any request waits once more, for shared reads of [Options].Orders.
+// If Redis lacks the sale, any request waits once more, for shared reads of [Options].Orders. So does the repeat of a
+// purchase that has an order, which tells of it what [Gateway.Lookup] would.
 //
 // ctx ends only the wait, and a request that was not sent has reserved nothing. A sent request ignores ctx, because
 // a unit may be taken and its message must still be sent.
@@ -132,6 +133,9 @@ func (g *Gateway) Reserve(ctx context.Context, r Request) (Result, error) {
 		g.confirmRefusal(ctx, t)
 	}
 	g.leaveDeadEnd(ctx, t)
+	if g.o.Orders != nil && t.hasOrder() {
+		g.checkRepeat(ctx, t)
+	}
 	g.countPurchase(ctx, t.answer)
 	return t.answer.Result, t.answer.Err
 }
@@ -160,6 +164,7 @@ func (g *Gateway) ReserveAll(ctx context.Context, requests []Request) []Answer {
 	g.askDirectly(ctx, asked)
 	forEach(asked, func(_ int, t *try) { g.confirmRefusal(ctx, t) })
 	g.leaveDeadEnds(ctx, tries)
+	g.checkRepeats(ctx, tries)
 	for i := range answers {
 		g.countPurchase(ctx, &answers[i])
 	}
@@ -217,6 +222,7 @@ type try struct {
 
 	unsold     error // why the source names no version on sale
 	replacedBy int64 // see [Sale]
+	recorded   bool  // its answer is PostgreSQL's
 
 	unknownReplies int // attempts that ended with an error reply that we do not know
 

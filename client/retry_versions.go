@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -16,8 +17,8 @@ const placesPerRead = 256
 
 // retryReads are the reads that retries share, to find what they have won in other versions.
 type retryReads struct {
-	redis, orders *sharedReads[*search]
-	versions      *sharedReads[*versionCheck]
+	redis    *sharedReads[*search]
+	versions *sharedReads[*versionCheck]
 }
 
 func (g *Gateway) newRetryReads() retryReads {
@@ -27,9 +28,6 @@ func (g *Gateway) newRetryReads() retryReads {
 	return retryReads{
 		redis:    searches,
 		versions: newSharedReads(maxQueued, withinBudgets(g, g.checkVersions)),
-		orders: newSharedReads(placesPerRead, func(ctx context.Context, searches ...*search) {
-			g.warnings.lostSales.report(ctx, g.searchPostgres(ctx, searches...)) // see findInLostVersions
-		}),
 	}
 }
 
@@ -82,7 +80,7 @@ func (g *Gateway) findInOtherVersions(ctx context.Context, t *try, versions skuV
 		t.answer.Err = t.busy(KindConfigMissing, errBucketMissing)
 		return true
 	}
-	s = g.findInLostVersions(ctx, s)
+	g.findInLostVersions(ctx, s)
 	// A refusal in another version holds no unit, so the request may try the version on sale.
 	if !slices.ContainsFunc(s.places, func(p place) bool { return p.age != onSale && p.rank() > rankRefused }) {
 		return false
@@ -97,15 +95,10 @@ func (g *Gateway) findInOtherVersions(ctx context.Context, t *try, versions skuV
 
 // findInLostVersions asks PostgreSQL about earlier versions that Redis lacks. A failure is only logged: those versions
 // have usually just expired, and purchases must not depend on PostgreSQL.
-func (g *Gateway) findInLostVersions(ctx context.Context, s *search) *search {
-	if g.o.Orders == nil || s.holdsUnit() || !s.lacksVersion() {
-		return s
+func (g *Gateway) findInLostVersions(ctx context.Context, s *search) {
+	if g.o.Orders != nil && !s.holdsUnit() && s.lacksVersion() {
+		_ = g.searchPostgres(ctx, s, g.readWait()/4)
 	}
-	withOrders := s.clone()
-	if g.retryReads.orders.do(ctx, s.query.ActivityID, withOrders, len(s.places), g.readWait()/4) != nil {
-		return s
-	}
-	return withOrders
 }
 
 // searchOtherVersions reads in full only the searches with a trace in another version, and those that would ask
@@ -160,17 +153,25 @@ func (t *try) replay(found Found) {
 	a := t.answer
 	a.Scope = found.Scope
 	a.ReserveReply = acceptedBefore(found.ReservationID)
+	t.recorded = found.Source == FromPostgres
 	switch {
 	case found.State == StateOrderCancelled:
 		a.Code, a.Status = lua.ReserveUserAlreadyReserved, string(found.State)
+		a.Reservation = reservation.Reservation{OrderID: found.OrderID}
 	case found.Source == FromRedis:
 		a.Reservation = found.Reservation
-	case found.State == StateOrderCreated:
-		a.Reservation = t.reservation(found.ReservationID, reservation.StatusOrderCreated)
-		a.Reservation.OrderID = found.OrderID
 	default:
-		a.Reservation = t.reservation(found.ReservationID, reservation.StatusReleasePending)
+		a.Reservation = cmp.Or(found.Reservation, t.reservation(found.ReservationID, ""))
+		a.Reservation.Status = statusOf[found.State]
+		a.Reservation.OrderID = found.OrderID
 	}
+}
+
+// statusOf gives a reservation the status that [stateOf] turns into PostgreSQL's answer.
+var statusOf = map[State]reservation.Status{
+	StateOrderCreated: reservation.StatusOrderCreated,
+	StateQueued:       reservation.StatusEnqueued,
+	StateReleasing:    reservation.StatusReleasePending,
 }
 
 func acceptedBefore(id string) lua.ReserveReply {

@@ -17,6 +17,7 @@ type search struct {
 	check    versionCheck
 	began    time.Time // before its first read of Redis
 
+	recorded   bool // PostgreSQL's records have been applied
 	over       bool // no bucket that Redis lacks can still give the request an order; see [Gateway.isOver]
 	unknownSKU bool // no store knows the SKU, so its versions are guesses
 }
@@ -44,6 +45,7 @@ type place struct {
 
 	// These come from the bucket's meta. Missing numbers are 0.
 	closed      bool
+	startsAtMS  int64
 	endsAtMS    int64
 	nextVersion int64
 }
@@ -172,7 +174,7 @@ func (s *search) forgetMissing() {
 	}
 }
 
-// needsOrders reports whether PostgreSQL may know better than Redis.
+// needsOrders reports whether Redis's outcome is no answer without PostgreSQL.
 func (s *search) needsOrders() bool {
 	if s.query.byUser() { // it has no reservation id yet
 		return false

@@ -8,29 +8,38 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/advice"
 	"github.com/seckill/reconciler/internal/rules/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// lookupWait lets a short burst of lookups pass the limit one after another.
-const lookupWait = 100 * time.Millisecond
+// searchPostgres completes a search that has no answer without PostgreSQL. After an error, the search is unchanged.
+func (g *Gateway) searchPostgres(ctx context.Context, s *search, wait time.Duration) error {
+	read := &pollRead{}
+	for _, p := range s.places {
+		read.ids = append(read.ids, p.id)
+	}
 
-var errLookupLimit = &advice.Error{
-	ForLibrary: "not read: Options.MaxLookups queries to PostgreSQL are running; repeat the lookup",
-	ForService: "not read: postgres.max_conns queries to PostgreSQL are running; repeat the lookup",
-}
+	read.ids = slices.Compact(read.ids)
 
-// searchPostgres is [Gateway.searchOrders] within the limit on lookups.
-func (g *Gateway) searchPostgres(ctx context.Context, searches ...*search) error {
-	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
-	defer cancel()
-	if err := g.beginQuery(ctx); err != nil {
+	err := g.polls.await(ctx, read, wait)
+	if errors.Is(err, errPollBacklog) {
+		g.metrics.shed.WithLabelValues(shedLookup).Inc()
+	}
+
+	if err != nil {
 		return err
 	}
-	defer g.endQuery()
-	return g.searchOrders(ctx, searches...)
+
+	for _, p := range s.places {
+		if !read.primary && p.rank() == rankCancelled { // a standby may not have the cancellation yet
+			delete(read.records, p.id)
+		}
+	}
+
+	s.apply(read.records)
+
+	return nil
 }
 
 // searchOrders looks for orders, and for claims that exclude one, in one query. Those replace what Redis has shown.
@@ -52,29 +61,9 @@ func (g *Gateway) searchOrders(ctx context.Context, searches ...*search) error {
 	return nil
 }
 
-// beginQuery keeps a polling crowd from taking PostgreSQL away from the order consumer. After a success, call endQuery.
-func (g *Gateway) beginQuery(ctx context.Context) error {
-	if g.lookups == nil {
-		return nil
-	}
-	select {
-	case g.lookups <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(lookupWait):
-		g.metrics.shed.WithLabelValues(shedLookup).Inc()
-		return errLookupLimit
-	}
-}
-
-func (g *Gateway) endQuery() {
-	if g.lookups != nil {
-		<-g.lookups
-	}
-}
-
 func (s *search) apply(records map[string]reservation.Record) {
+	s.recorded = true
+
 	var found Found
 	var err error
 	for i := range s.places {
@@ -121,13 +110,9 @@ func foundRecord(places []place, id string, record reservation.Record, q Query) 
 
 // stateOfRecord needs a record with an order or a claim.
 func stateOfRecord(record reservation.Record, bought reservation.Order) (State, error) {
-	ordered := len(record.Orders) > 0
-
 	switch claim := record.Claim; {
-	case bought.Active, ordered && !bought.StatusKnown: // the order exists, and nothing says that it is cancelled
-		return StateOrderCreated, nil
-	case ordered:
-		return StateOrderCancelled, nil
+	case len(record.Orders) > 0:
+		return stateOfOrder(bought), nil
 	case claim.Outcome != reservation.OutcomeFenced && claim.Outcome != reservation.OutcomeRejected:
 		return "", errors.New(reservation.CauseOrderMissing)
 	case claim.Reason == claims.ReasonOrderRolledBack:
@@ -135,6 +120,15 @@ func stateOfRecord(record reservation.Record, bought reservation.Order) (State, 
 	default:
 		return StateReleasing, nil
 	}
+}
+
+// stateOfOrder takes an order for created unless the view says that it is cancelled.
+func stateOfOrder(o reservation.Order) State {
+	if o.StatusKnown && !o.Active {
+		return StateOrderCancelled
+	}
+
+	return StateOrderCreated
 }
 
 // describes reports whether the order was reserved by the query's user in that scope. A derived id proves both.

@@ -106,6 +106,7 @@ func (r *bucketReads) judge(ctx context.Context, p *place, commands ...redis.Cmd
 	p.absent = slices.ContainsFunc(meta.Val()[:len(metaFields)], func(v any) bool { return v == nil || v == "" })
 	p.incomplete = p.absent && r.g.retentions.retained(p.sale)
 	p.closed = lua.State(field("state")) == lua.StateClosed
+	p.startsAtMS, _ = reservation.ParseNumber(field("starts_at_ms"))
 	p.endsAtMS, _ = reservation.ParseNumber(field("ends_at_ms"))
 	p.nextVersion, _ = reservation.ParseNumber(field("next_version"))
 

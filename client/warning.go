@@ -19,9 +19,9 @@ func newWarning(logger *slog.Logger, message string) *warning {
 	return &warning{logger: logger, message: message, pace: rate.Sometimes{Interval: notFoundLogPause}}
 }
 
-// report ignores nil, a caller that has left, and the gateway's own load shedding: none of them is a fault of the store.
+// report ignores nil, and a caller that has left: that is no fault of the store.
 func (w *warning) report(ctx context.Context, err error) {
-	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, errLookupLimit) {
+	if err == nil || errors.Is(err, context.Canceled) {
 		return
 	}
 
@@ -30,15 +30,15 @@ func (w *warning) report(ctx context.Context, err error) {
 
 // warnings has one warning for each consequence of a failed read.
 type warnings struct {
-	lostSales, queued, saleEnd, pages *warning
+	lostSales, orders, saleEnd, pages *warning
 }
 
 func newWarnings(logger *slog.Logger) warnings {
 	return warnings{
 		lostSales: newWarning(logger, "buyers of a sale that Redis lacks may not learn their outcome, because PostgreSQL cannot tell it: "+
 			"check the gateway's login and privileges, that it leads to the primary, and that `reconciler migrate up` has run"),
-		queued: newWarning(logger, "winners hear QUEUED until their order is marked in Redis, and lookups by user may be outdated, "+
-			"because the gateway cannot read the orders: check PostgreSQL, and the gateway's login and privileges"),
+		orders: newWarning(logger, "winners hear QUEUED until their order is marked in Redis, and lookups may be outdated or get SYSTEM_BUSY, "+
+			"because the gateway cannot read the orders: check PostgreSQL, the gateway's login and privileges, and that `reconciler migrate up` has run"),
 		saleEnd: newWarning(logger, "NOT_FOUND is not final after a sale, because the gateway cannot read Redis's time: check Redis, and the gateway's permissions"),
 		pages:   newWarning(logger, "product pages may show SKUs as UNKNOWN, because a read has failed: check Redis, and the gateway's permissions"),
 	}

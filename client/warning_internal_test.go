@@ -11,7 +11,7 @@ import (
 func TestOnlyAFaultOfTheStoreIsWarnedOf(t *testing.T) {
 	t.Parallel()
 
-	for err, want := range map[error]bool{nil: false, context.Canceled: false, errLookupLimit: false, io.EOF: true} {
+	for err, want := range map[error]bool{nil: false, context.Canceled: false, io.EOF: true} {
 		var log strings.Builder
 		newWarning(slog.New(slog.NewTextHandler(&log, nil)), "check the login").report(t.Context(), err)
 

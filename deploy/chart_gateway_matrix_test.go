@@ -17,7 +17,7 @@ import (
 // TestMatrixChartWithGateway installs the optional Deployment, and runs the program as its pods would.
 func TestMatrixChartWithGateway(t *testing.T) {
 	c, dead := startCluster(t), stacktest.DeadAddr(t)
-	c.secret("reconciler-gateway", object{"gateway.key": "a key"})
+	c.secret("reconciler-gateway", object{"gateway.key": "a key", "gateway.postgres_url": "postgres://gateway@" + stacktest.DeadAddr(t) + "/shop"})
 	c.secret("certificate", object{"tls.crt": readFile(t, c.certFile), "tls.key": readFile(t, c.keyFile)})
 	values := writeFile(t, filepath.Join(c.dir, "values.yaml"), fmt.Sprintf(`
 image: {repository: registry.example.com/reconciler, tag: "1.10"}

@@ -409,10 +409,11 @@ func startGateway(m *machine, s *site) {
 	stores := strings.Replace(s.config, "redis: {", `redis: {key_prefix: "packaged-gateway:", `, 1)
 	m.write(settings, stores+fmt.Sprintf("gateway: {listen: %q, metrics_listen: '', token_sha256: ['%x']}\n", addr, sha256.Sum256([]byte(token))), 0o640)
 	m.write("/etc/reconciler-gateway/credentials/gateway_key", "a key", 0o600)
+	m.write("/etc/reconciler-gateway/credentials/gateway_postgres_url", "postgres://gateway@"+stacktest.DeadAddr(m.t)+"/shop", 0o600)
 	m.run("systemctl", "enable", "--now", "reconciler-gateway") // returns when it is ready
 	request := client.Request{ActivityID: stacktest.Scope(m.t).ActivityID, SKUID: "1", UserID: "1", RequestID: "1"}
 	if answer := (buyer.Service{Addr: addr, Token: token}).Buy(m.t.Context(), request); answer.Code != client.CodeSystemBusy || answer.Gateway != addr {
-		m.t.Errorf("without PostgreSQL, an unknown sale is answered with %v", answer)
+		m.t.Errorf("while PostgreSQL is down, an unknown sale is answered with %v", answer)
 	}
 	m.run("systemctl", "reload", "reconciler-gateway")
 	m.awaitLog("reconciler-gateway", "msg=reloaded")

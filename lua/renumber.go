@@ -27,7 +27,7 @@ func (c RenumberCode) String() string { return codeText(renumberCodes, c) }
 type RenumberArgs struct {
 	ReservationID string
 	Seen          string // the order_id that was read from the hash
-	OrderID       string
+	OrderID       string // empty if the order is lost
 }
 
 // RenumberReply is the reply of renumber.lua.

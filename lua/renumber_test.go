@@ -19,6 +19,8 @@ func TestRenumber(t *testing.T) {
 	}
 	renumbered := func(w *world, d dump) { d.set(w, resvKey, "order_id", "o2") }
 	fill := call((*lua.Batch).Renumber, func(*world) lua.RenumberArgs { return lua.RenumberArgs{ReservationID: rid, OrderID: "o2"} })
+	remove := call((*lua.Batch).Renumber, func(*world) lua.RenumberArgs { return lua.RenumberArgs{ReservationID: rid, Seen: "o1"} })
+	removed := func(w *world, d dump) { d.set(w, resvKey, "order_id", "", "reconciler/lost_order_id", "o1") }
 	runCases(t, []scriptCase{
 		{"decided", then(in(created), resv("order_id", "o1")), run, answer(0, created), renumbered},
 		{"undecided", then(in(enqueued), resv("order_id", "o1")), run, answer(0, enqueued), renumbered},
@@ -29,6 +31,8 @@ func TestRenumber(t *testing.T) {
 		{"an empty number is filled", then(in(created), resv("order_id", "")), fill, answer(0, created), renumbered},
 		{"an absent number is filled", in(enqueued), fill, answer(0, enqueued), renumbered},
 		{"numbered meanwhile", then(in(created), resv("order_id", "o1")), fill, answer(3, created), nil},
+		{"a lost number is removed", then(in(created), resv("order_id", "o1")), remove, answer(0, created), removed},
+		{"made again meanwhile", then(in(created), resv("order_id", "o2")), remove, answer(3, created), nil},
 		{"another reservation", then(in(created), resv("order_id", "o1", "reservation_id", "r9")), run, answer(4, created), nil},
 	})
 }

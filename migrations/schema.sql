@@ -2878,6 +2878,14 @@ BEGIN
     RETURN covered;
 END $$;
 
+-- Those of the reservations whose order is lost, and whose unit an operator has decided to keep reserved.
+-- In force since 00740_accepted_losses.sql.
+CREATE FUNCTION seckill.accepted_losses(reservation_ids text[]) RETURNS SETOF text
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = seckill, pg_temp AS $$
+BEGIN
+    RETURN QUERY SELECT subject FROM accepted_difference WHERE subject = ANY (reservation_ids) AND check_id = 'order_created_without_order';
+END $$;
+
 -- Clears the users of these refusals, and returns how many it has cleared. The daemon may not update claims itself.
 -- In force since 00770_refused_buyers.sql.
 CREATE FUNCTION seckill.forget_refused_buyers(reservation_ids text[]) RETURNS bigint

@@ -304,6 +304,7 @@ func (v view) redis() map[string]any {
 	out := map[string]any{"hash": !s.Missing, "send_pending": s.InPending, evidenceInExpiry: s.InExpiry}
 	for name, value := range map[string]string{
 		"status": string(s.Reservation.Status), "order_id": s.Reservation.OrderID, "request_id": s.Reservation.RequestID, "user_marker": s.Marker,
+		"lost_order_id": s.Reservation.LostOrderID,
 	} {
 		if value != "" {
 			out[name] = value
@@ -331,9 +332,16 @@ func (v view) postgres() map[string]any {
 // causeUnnumbered is that of an order whose number Redis merely lacks. In some shops that is every order.
 const causeUnnumbered = "unnumbered"
 
+// causeNumberOfLost is that of a number which Redis has, although PostgreSQL has lost the order.
+const causeNumberOfLost = "order_lost"
+
 // judgeNumber compares the number of a reservation's one order with those that
 // its hash and its claim have noted.
 func judgeNumber(v view) []contradiction {
+	if v.state.NamesLostOrder(v.evidence) {
+		return []contradiction{v.found(CheckOrderRenumbered, causeNumberOfLost, "Redis has the number "+v.state.Reservation.OrderID+" of a lost order, which another buyer may get")}
+	}
+
 	var noted []string
 	if len(v.state.Renumber(v.evidence)) > 0 {
 		noted = append(noted, "Redis has "+cmp.Or(v.state.Reservation.OrderID, "none"))

@@ -170,7 +170,7 @@ func (p *repairer) plan(ctx context.Context) [][]*item {
 		case !known || f.Repair.Kind != RepairAutomatic && !p.follows(*f) || turn == taskkind.NotRepaired:
 		case p.incomplete(*f):
 			f.skip("the evidence of the scope is incomplete")
-		case f.Check == CheckOrderRenumbered && p.keepsNumbers(ctx, query.Scope.VersionID()) && !p.wasRecreated(ctx, query.Ref):
+		case f.Check == CheckOrderRenumbered && f.cause != causeNumberOfLost && p.keepsNumbers(ctx, query.Scope.VersionID()) && !p.wasRecreated(ctx, query.Ref):
 			f.skip("most order numbers of this sale differ, or could not be sampled: run `reconciler doctor`")
 		default:
 			planned[turn] = append(planned[turn], &item{finding: f, query: query})

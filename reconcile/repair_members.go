@@ -287,6 +287,8 @@ func (p *repairer) renumber(ctx context.Context, items []*item) {
 	var chains [][]reservation.Effect
 	for _, i := range items {
 		switch {
+		case i.before.state.NamesLostOrder(i.before.evidence):
+			i.finding.done("removed the number of the lost order")
 		case !i.before.claimHasOldNumber() || slices.Contains(corrected, i.query.ID):
 			i.finding.done("noted order " + i.before.evidence.OrderID)
 		case err != nil:

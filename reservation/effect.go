@@ -97,15 +97,22 @@ func (m Member) Defer(index Index, atMS int64) Effect {
 }
 
 // Renumber updates the order number in the hash if the order has a new one. Until then, scripts
-// that take an order_id refuse the new number. It also fills in that of an order which was marked before it had one.
+// that take an order_id refuse the new number. It also fills in that of an order which was marked before it had one,
+// and removes that of a lost order, because another buyer may get it.
 func (m Member) Renumber(orders OrderEvidence) []Effect {
 	unnumbered := m.Reservation.Status == StatusOrderCreated && m.Reservation.OrderID == ""
 	numbered := orders.State == OrderExists && orders.OrderID != ""
 
-	if fills := unnumbered && numbered; !fills && !orders.Supersedes(m.Reservation.OrderID) {
+	if fills := unnumbered && numbered; !fills && !m.NamesLostOrder(orders) && !orders.Supersedes(m.Reservation.OrderID) {
 		return nil
 	}
 	return []Effect{{Op: OpRenumber, Scope: m.Scope, ID: m.ID, Expected: m.Reservation.OrderID, OrderID: orders.OrderID}}
+}
+
+// NamesLostOrder reports whether the hash has the number of an order of which PostgreSQL has neither row nor claim.
+func (m Member) NamesLostOrder(orders OrderEvidence) bool {
+	hasNoOrder := orders.State.read() && orders.State != OrderExists
+	return hasNoOrder && m.Reservation.Status == StatusOrderCreated && m.Reservation.OrderID != ""
 }
 
 // Effects returns the script calls that carry out the action on m, which was found through index.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // contractFields reads each of [Fields] from a reservation.
@@ -63,7 +64,7 @@ func NewOwnFields(fields map[string]string) OwnFields {
 func packOwn(fields map[string]string) OwnFields {
 	var names []string
 	for name := range fields {
-		if contractFields[name] == nil && name != repeatedAtField {
+		if contractFields[name] == nil && !strings.HasPrefix(name, notePrefix) {
 			names = append(names, name)
 		}
 	}

@@ -24,6 +24,7 @@ type Reservation struct {
 	ExpiresAtMS   int64
 	UpdatedAtMS   int64
 	OrderID       string
+	LostOrderID   string // what OrderID was until the daemon found that order lost
 	ErrorCode     string
 	ReleaseReason string
 	ReleasedAtMS  int64
@@ -52,8 +53,12 @@ var Fields = []string{
 	"retry_count", "send_count", "resend_count", "last_sent_at_ms", "mq_position",
 }
 
-// repeatedAtField is the daemon's own note, so it is not among [Fields]. No field of a shop can have a slash in its name.
-const repeatedAtField = "reconciler/repeated_at_ms"
+// The daemon's own notes are not among [Fields]. No field of a shop can have a slash in its name.
+const (
+	notePrefix      = "reconciler/"
+	lostOrderField  = notePrefix + "lost_order_id"
+	repeatedAtField = notePrefix + "repeated_at_ms"
+)
 
 // MalformedError says why a hash is not a reservation of its scope: row 0 of [Decide].
 type MalformedError struct {
@@ -76,7 +81,7 @@ func Parse(s Scope, id string, fields map[string]string) (Reservation, error) {
 		ID: fields["reservation_id"], RequestID: fields["request_id"], MessageID: fields["message_id"],
 		ActivityID: fields["activity_id"], SKUID: fields["sku_id"], UserID: fields["user_id"],
 		Status: Status(fields["status"]), OrderID: fields["order_id"], ErrorCode: fields["error_code"],
-		ReleaseReason: fields["release_reason"], Position: fields["mq_position"], Own: packOwn(fields),
+		ReleaseReason: fields["release_reason"], Position: fields["mq_position"], LostOrderID: fields[lostOrderField], Own: packOwn(fields),
 	}
 	notNumber := readNumbers(&r, fields)
 	if fault := cmp.Or(r.checkTexts(id), notNumber, r.checkRest(s, fields)); fault != nil {

@@ -29,7 +29,8 @@ starts even while Redis, RocketMQ or PostgreSQL is down. Messages that it cannot
 left to a daemon in act mode. See docs/reference/gateway.md.
 
 Without --config it reads gateway.yaml, then /etc/reconciler-gateway/gateway.yaml, and
-never the daemon's file. It requires gateway.key and gateway.token_sha256.
+never the daemon's file. It requires gateway.key, gateway.token_sha256 and
+gateway.postgres_url.
 
 On SIGTERM or SIGINT it reports not ready, finishes its requests and sends, and exits; a
 second signal exits immediately. SIGHUP reloads the tokens and the log level.`,

@@ -295,6 +295,7 @@ func (p *page) hash(v apitypes.Explanation) {
 	p.add("redis", "sends / resends / waits", fmt.Sprintf("%d / %d / %d", r.SendCount, r.ResendCount, r.RetryCount))
 	p.add("redis", "position", r.Position)
 	p.add("redis", "order", r.OrderID)
+	p.add("redis", "lost order", r.LostOrderID)
 	p.add("redis", "error code", r.ErrorCode)
 	p.add("redis", "release reason", r.ReleaseReason)
 	p.addTime("redis", "released", r.ReleasedAt)

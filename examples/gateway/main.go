@@ -49,10 +49,8 @@ func main() {
 	rdb := must(client.Connect(ctx, &redis.UniversalOptions{Addrs: strings.Split(os.Getenv("RECONCILER_REDIS_ADDRS"), ",")}))
 	options := client.Options{
 		KeyPrefix: os.Getenv("RECONCILER_REDIS_KEY_PREFIX"),
-		QueueWait: 5 * time.Second, // longer than the stock takes to sell out
-	}
-	if url := os.Getenv("SHOP_POSTGRES_URL"); url != "" {
-		options.Orders = must(pgxpool.New(ctx, url)) // finds the orders that Redis has lost
+		QueueWait: 5 * time.Second,                                        // longer than the stock takes to sell out
+		Orders:    must(pgxpool.New(ctx, os.Getenv("SHOP_POSTGRES_URL"))), // lookups take what they say about an order from there
 	}
 	servers := primitive.NewPassthroughResolver(strings.Split(os.Getenv("RECONCILER_ROCKETMQ_NAME_SERVERS"), ","))
 	s := shop{

@@ -38,9 +38,8 @@ type Gateway struct {
 	// Keys that replace it for one activity from a version on, one ACTIVITY:VERSION:KEY per
 	// line. Deploy a new key to all gateways before you roll to that version.
 	NewKeys string `yaml:"new_keys" secret:"text"`
-	// Connection string of a login that reads PostgreSQL's primary; empty for none. Without it,
-	// winners hear QUEUED until their order is marked in Redis, and buyers of a sale that Redis
-	// lacks get SYSTEM_BUSY instead of their order or a refusal.
+	// Connection string of a login that reads the orders on PostgreSQL's primary. Required. The
+	// service also starts and sells while PostgreSQL is down.
 	PostgresURL     string     `yaml:"postgres_url" secret:"connection"`
 	PostgresURLFile SecretFile `yaml:"-"`
 	// Time until a reservation expires, and the daemon decides it.
@@ -95,6 +94,9 @@ func (g Gateway) KeyChanges() (map[string]map[int64][]byte, error) {
 	return changes, nil
 }
 
+const gatewayLoginSQL = "CREATE ROLE my_gateway LOGIN PASSWORD '...'; GRANT USAGE ON SCHEMA seckill TO my_gateway; " +
+	"GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence TO my_gateway;"
+
 // ValidateGateway reports what the gateway service needs beyond [Config.Validate].
 func (c Config) ValidateGateway() error {
 	k := &checker{}
@@ -103,6 +105,10 @@ func (c Config) ValidateGateway() error {
 	}
 	if len(c.Gateway.TokenSHA256) == 0 {
 		k.failf("gateway.token_sha256", "is not set, so anyone could buy as any user: set it to the hash that `reconciler config token` prints")
+	}
+	if c.Gateway.PostgresURL == "" {
+		k.failf("gateway.postgres_url", "is not set, so buyers could be told of orders that are cancelled or lost, and not of those that they have: "+
+			"set it to a login on PostgreSQL's primary, which this SQL creates: %s", gatewayLoginSQL)
 	}
 	if strings.TrimSpace(c.RocketMQ.Body) == reservation.NoBody {
 		k.failf("rocketmq.body", "is none, so the gateway could send no order message: give it a template, as docs/adopt/rocketmq.md describes")

@@ -57,13 +57,14 @@ func TestGatewayFileIsDefault(t *testing.T) {
 func TestGatewaySettings(t *testing.T) {
 	t.Parallel()
 	hash := strings.Repeat("ab", 32)
-	valid := []string{"RECONCILER_GATEWAY_KEY=hunter2", "RECONCILER_GATEWAY_TOKEN_SHA256=" + hash}
+	valid := []string{"RECONCILER_GATEWAY_KEY=hunter2", "RECONCILER_GATEWAY_TOKEN_SHA256=" + hash, "RECONCILER_GATEWAY_POSTGRES_URL=postgres://gateway@db/shop"}
 	for variables, want := range map[string]string{
 		"GATEWAY_LISTEN=[::1]:0":                                              "",
 		"GATEWAY_LISTEN=:8644 GATEWAY_ALLOW_PLAIN_HTTP=true":                  "",
 		"GATEWAY_LISTEN=:8644 GATEWAY_TLS_CERT_FILE=c GATEWAY_TLS_KEY_FILE=k": "",
 		"GATEWAY_TOKEN_SHA256=" + hash + "," + hash:                           "",
 		"GATEWAY_METRICS_LISTEN=":                                             "",
+		"GATEWAY_POSTGRES_URL=":                                               "GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence",
 		"GATEWAY_KEY=":                                                        "gateway.key: is not set",
 		"GATEWAY_TOKEN_SHA256=,":                                              "gateway.token_sha256: is not set",
 		"GATEWAY_TOKEN_SHA256=hunter2":                                        "not the token itself",

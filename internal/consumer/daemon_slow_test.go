@@ -28,7 +28,7 @@ func TestSlowTheDaemonReadsWhatTheConsumerDid(t *testing.T) {
 		s.succeeds(s.command(nil, "scope", "create", "--activity", "1", "--sku", strconv.Itoa(sku), "--version", "1", "--total", "5", "--buckets", "1", "--starts", "now", "--ends", "+2h"))
 	}
 
-	cmd := s.command([]string{"GATEWAY_RESERVATION_TTL=" + ttl.String()}, "gateway", "--config", s.dir+"/gateway.yaml")
+	cmd := s.command([]string{"GATEWAY_RESERVATION_TTL=" + ttl.String(), "GATEWAY_POSTGRES_URL=postgres://gateway@" + stacktest.DeadAddr(t) + "/shop"}, "gateway", "--config", s.dir+"/gateway.yaml")
 	cmd.Env = slices.Concat(cmd.Env, stacktest.GatewaySettings(gateway.Addr, "a key"), stacktest.PatientGateway())
 	stacktest.StartGateway(t, cmd)
 

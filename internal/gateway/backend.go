@@ -33,7 +33,7 @@ type backend struct {
 
 	sender   *rocketmq.OrderSender
 	sends    *sendQueue
-	postgres *pgstore.Store                         // nil without a login
+	postgres *pgstore.Store
 	database atomic.Pointer[gatewayreport.Database] // as of the last check
 
 	// gateway and redis are nil until Redis's topology is known. With redis.mode auto, that needs an answer.
@@ -92,18 +92,11 @@ func (b *backend) inBackground(work func(context.Context)) {
 func (b *backend) openPostgres(ctx context.Context) (err error) {
 	c := b.settings.Postgres
 	c.URL, c.URLFile = b.settings.Gateway.PostgresURL, b.settings.Gateway.PostgresURLFile
-	if c.URL == "" {
-		return nil
-	}
 	if b.postgres, err = pgstore.Open(ctx, c, pgstore.Named("reconciler gateway")); err != nil {
 		return fmt.Errorf("gateway.postgres_url: %w", err)
 	}
 
 	b.options.Orders = b.postgres.Pool()
-	b.options.CheckQueued = true
-	b.options.CheckOrderNumber = true
-	// Two connections are left for the sales that Redis lacks, and one for the queued reservations.
-	b.options.MaxLookups = max(c.MaxConns-3, 1)
 
 	return nil
 }
@@ -176,21 +169,7 @@ func (b *backend) finishPurchase(ctx context.Context, result *client.Result, err
 		b.sends.add(result.Reservation, result.ReservedAt(), trace.SpanContextFromContext(ctx).TraceID())
 	}
 
-	reply := client.ReplyToReserve(*result, err)
-	if reply.Code == string(client.StateOrderCreated) && b.options.Orders != nil {
-		b.correctOrderNumber(ctx, &result.Request, &reply)
-	}
-
-	return reply
-}
-
-// correctOrderNumber gives a repeated purchase the number that a lookup would name, since Redis's may be outdated.
-func (b *backend) correctOrderNumber(ctx context.Context, r *client.Request, reply *client.Reply) {
-	query := client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID}
-
-	if found, err := b.lookup(ctx, query); err == nil && found.Code == reply.Code {
-		reply.OrderID = found.OrderID
-	}
+	return client.ReplyToReserve(*result, err)
 }
 
 func (b *backend) lookup(ctx context.Context, query client.Query) (client.Reply, error) {

@@ -45,12 +45,9 @@ func (c *click) query() client.Query {
 	q := client.Query{ActivityID: c.ActivityID, SKUID: c.SKUID, UserID: c.UserID, WasQueued: c.seeks()}
 	if c.earlier == "" {
 		q.RequestID = c.RequestID
-		return q
+	} else {
+		q.ReservationID = c.earlier
 	}
-
-	// A buyer who clicks again must not be sent to pay for a cancelled order.
-	q.ReservationID = c.earlier
-	q.CheckOrder = true
 
 	return q
 }

@@ -37,7 +37,7 @@ func TestASecondClickHearsWhatBecameOfTheFirst(t *testing.T) {
 	t.Parallel()
 
 	sale := onSale(t, 5)
-	db := sale.withOrders()
+	db := sale.db
 	s := start(t, sale.settings)
 	again := strings.Replace(sale.click(1), `"r1"`, `"again"`, 1)
 
@@ -70,7 +70,6 @@ func TestASecondClickHearsWhatBecameOfTheFirst(t *testing.T) {
 	must(t, sale.rdb.HSet(t.Context(), reservation.DefaultKeyspace.Reservation(sale.scope, purchase.ID), "status", "ORDER_CREATED", "order_id", order).Err())
 	secondClickHears("PAID", buyOrdered)
 	secondClickHears("CANCELLED", buyCancelled)
-	s.want(pathLookup, sale.click(1), buyOrdered)
 
 	stranger := s.want(pathBuy, resumed(sale.click(2), second.Resume), busyPurchase)
 	if stranger.ReservationID != "" || stranger.OrderID != "" || sale.reserved() != 1 {
@@ -106,7 +105,7 @@ func TestAQueuedClickWhoseReservationIsLostSeeksItsOrder(t *testing.T) {
 	t.Parallel()
 
 	sale := onSale(t, 2)
-	db := sale.withOrders()
+	db := sale.db
 	s := start(t, sale.settings)
 
 	first := s.want(pathBuy, sale.click(1), buyQueued)
@@ -147,7 +146,7 @@ func TestAClickThatIsRejectedForALostClicksOrderHearsOfThatOrder(t *testing.T) {
 	t.Parallel()
 
 	sale := onSale(t, 5)
-	db := sale.withOrders()
+	db := sale.db
 	s := start(t, sale.settings)
 	again := strings.Replace(sale.click(1), `"r1"`, `"again"`, 1)
 
@@ -211,7 +210,7 @@ func TestEveryRouteNamesTheOrdersOwnNumber(t *testing.T) {
 	t.Parallel()
 
 	sale := onSale(t, 1)
-	db := sale.withOrders()
+	db := sale.db
 	s := start(t, sale.settings)
 
 	purchase := saletest.NewPurchase(sale.scope, "buyer-1", "r1")
@@ -230,7 +229,7 @@ func TestBuyReservesOnlyForAMessageThatPostgresCanRead(t *testing.T) {
 	t.Parallel()
 
 	sale := onSale(t, 100)
-	db := sale.withOrders()
+	db := sale.db
 	sale.settings.RocketMQ.Body = `{"reservation_id":"${reservation_id}","v":${schema_version},"items":[{"n":${n}}],"note":"${note}"}`
 	s := start(t, sale.settings)
 

@@ -3,46 +3,20 @@
 package gateway
 
 import (
-	"context"
 	"fmt"
-	"net/url"
 	"strings"
 	"testing"
-
-	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
-
-// withOrders gives the gateway a login with the documented privileges, and returns the shop's connection.
-func (s *sale) withOrders() *pgx.Conn {
-	t := s.t
-	t.Helper()
-
-	database := stacktest.Database(t, s.stack)
-	login, err := url.Parse(stacktest.LoginURL(t, s.stack, database))
-	must(t, err)
-
-	db, err := pgx.Connect(t.Context(), database)
-	must(t, err)
-
-	t.Cleanup(func() { db.Close(context.WithoutCancel(t.Context())) })
-
-	_, err = db.Exec(t.Context(), fmt.Sprintf(`GRANT USAGE ON SCHEMA seckill TO %s; GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence TO %[1]s`, login.User))
-	must(t, err)
-
-	s.settings.Gateway.PostgresURL = login.String()
-
-	return db
-}
 
 // The consumer only inserts, no daemon runs, and the service has only the documented permissions.
 func TestABuyerWhoReloadsHearsOfTheOrder(t *testing.T) {
 	t.Parallel()
 
 	sale := onSale(t, 5)
-	db := sale.withOrders()
+	db := sale.db
 	s := start(t, sale.settings)
 	byUser := strings.Replace(sale.click(1), `,"request_id":"r1"`, "", 1)
 	s.want(pathLookup, byUser, "200 NOT_FOUND stop")

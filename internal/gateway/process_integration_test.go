@@ -24,9 +24,9 @@ func program(t *testing.T, dir string, c config.Config, args ...string) *exec.Cm
 	t.Helper()
 	cmd := exec.Command(stacktest.Program(t), args...)
 	cmd.Dir = dir
-	cmd.Env = []string{"RECONCILER_REDIS_PASSWORD=" + c.Redis.Password, "RECONCILER_POSTGRES_URL=" + c.Postgres.URL}
+	cmd.Env = []string{"RECONCILER_REDIS_PASSWORD=" + c.Redis.Password, "RECONCILER_POSTGRES_URL=" + c.Postgres.URL, "RECONCILER_GATEWAY_POSTGRES_URL=" + c.Gateway.PostgresURL}
 	for _, s := range (config.Loaded{Config: c}).Settings() {
-		if s.Value != "" && s.Value != config.Masked && s.Key != "postgres.url" {
+		if s.Value != "" && s.Value != config.Masked && s.Key != "postgres.url" && s.Key != "gateway.postgres_url" {
 			cmd.Env = append(cmd.Env, "RECONCILER_"+strings.ToUpper(strings.ReplaceAll(s.Key, ".", "_"))+"="+s.Value)
 		}
 	}

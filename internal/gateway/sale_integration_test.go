@@ -7,10 +7,12 @@ import (
 	"crypto/rand"
 	"fmt"
 	"maps"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -28,6 +30,7 @@ type sale struct {
 	rdb      redis.UniversalClient
 	scope    reservation.Scope
 	settings config.Config
+	db       *pgx.Conn // the shop's
 }
 
 // newSale opens nothing yet.
@@ -36,9 +39,32 @@ func newSale(t *testing.T, target stacktest.RedisTarget) *sale {
 	s := &sale{t: t, stack: stacktest.Shared(t), rdb: target.Client(t), scope: stacktest.Scope(t), settings: withoutStores(t)}
 	c := &s.settings
 	c.Redis.Addrs, c.Redis.Username, c.Redis.Password = target.Addrs, gatewayUser(t, target), "password"
-	c.RocketMQ.NameServers, c.Gateway.PostgresURL = []string{s.stack.NameServer().Addr()}, ""
+	c.RocketMQ.NameServers = []string{s.stack.NameServer().Addr()}
 	c.RocketMQ.Topic, c.RocketMQ.ConsumerGroup = stacktest.Topic(t, s.stack, 1)
+	s.db = s.openOrders()
 	return s
+}
+
+// openOrders gives the gateway a login with the documented privileges, and returns the shop's connection.
+func (s *sale) openOrders() *pgx.Conn {
+	t := s.t
+	t.Helper()
+
+	database := stacktest.Database(t, s.stack)
+	login, err := url.Parse(stacktest.LoginURL(t, s.stack, database))
+	must(t, err)
+
+	db, err := pgx.Connect(t.Context(), database)
+	must(t, err)
+
+	t.Cleanup(func() { db.Close(context.WithoutCancel(t.Context())) })
+
+	_, err = db.Exec(t.Context(), fmt.Sprintf(`GRANT USAGE ON SCHEMA seckill TO %s; GRANT SELECT ON seckill.reservation_claim, seckill.order_evidence TO %[1]s`, login.User))
+	must(t, err)
+
+	s.settings.Gateway.PostgresURL = login.String()
+
+	return db
 }
 
 // onSale opens a sale of one bucket on the standalone server.

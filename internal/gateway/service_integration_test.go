@@ -62,11 +62,16 @@ func TestAPurchaseFromClickToOrder(t *testing.T) {
 			if h := sale.hash(id); h["mq_position"] == "" || h["send_count"]+h["resend_count"]+h["last_sent_at_ms"] != "" {
 				t.Errorf("want a position and none of the daemon's counters: %v", h)
 			}
+			purchase := saletest.NewPurchase(sale.scope, "1234567890123456789", "r1")
+			purchase.ID = id
+			must(t, purchase.Order(t.Context(), sale.db))
+			number := saletest.Value[string](t, sale.db, `SELECT order_id FROM shop.orders`)
+
 			batch := saletest.Scripts(t, sale.rdb).Batch()
-			batch.Transition(sale.scope, lua.TransitionArgs{ReservationID: id, Target: reservation.StatusOrderCreated, OrderID: "o-7"})
+			batch.Transition(sale.scope, lua.TransitionArgs{ReservationID: id, Target: reservation.StatusOrderCreated, OrderID: number})
 			must(t, batch.Run(t.Context()))
 			for _, path := range []string{pathLookup, pathReserve} {
-				if h := s.want(path, click, "200 ORDER_CREATED stop final"); h.OrderID != "o-7" {
+				if h := s.want(path, click, "200 ORDER_CREATED stop final"); h.OrderID != number {
 					t.Errorf("%s: %s", path, h.Body)
 				}
 			}

@@ -30,13 +30,6 @@ func (b *backend) watchStores() {
 
 	b.postgresStatus = b.newStoreStatus("postgres", "PostgreSQL",
 		"winners hear QUEUED for longer, and some lookups and stale links get SYSTEM_BUSY: check gateway.postgres_url and the login's privileges")
-	if b.postgres == nil {
-		b.postgresStatus.health.state = storeUnused
-		b.log.Info("PostgreSQL is not used, because gateway.postgres_url is not set")
-
-		return
-	}
-
 	b.watch(b.postgresStatus, b.checkPostgres, func() time.Duration { return checkPause })
 }
 

@@ -10,7 +10,6 @@ import (
 type storeState string
 
 const (
-	storeUnused    storeState = "unused"
 	storeUnchecked storeState = "unchecked"
 	storeWorks     storeState = "works"
 	storeFails     storeState = "fails"

@@ -72,7 +72,7 @@ gateway:
   # An existing Secret. Each key is named after its setting and mounted as a file.
   secret:
     name: reconciler-gateway
-    settings: [gateway.key]
+    settings: [gateway.key, gateway.postgres_url]
   # A kubernetes.io/tls Secret. Without one, set settings.gateway.allow_plain_http.
   tls:
     secretName: ""

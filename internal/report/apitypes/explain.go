@@ -41,6 +41,7 @@ type Hash struct {
 	ExpiresAt     *time.Time `json:"expires_at"`
 	UpdatedAt     *time.Time `json:"updated_at"`
 	OrderID       string     `json:"order_id"`
+	LostOrderID   string     `json:"lost_order_id,omitempty"`
 	ErrorCode     string     `json:"error_code"`
 	ReleaseReason string     `json:"release_reason"`
 	ReleasedAt    *time.Time `json:"released_at"`
@@ -158,7 +159,7 @@ func ofHash(m reservation.Member, hasher telemetry.UserHasher) *Hash {
 		ReservedAt: AtMS(r.ReservedAtMS), ExpiresAt: AtMS(r.ExpiresAtMS), UpdatedAt: AtMS(r.UpdatedAtMS),
 		OrderID: r.OrderID, ErrorCode: r.ErrorCode, ReleaseReason: r.ReleaseReason, ReleasedAt: AtMS(r.ReleasedAtMS),
 		LastSentAt: AtMS(r.LastSentAtMS), SendCount: r.SendCount, ResendCount: r.ResendCount, RetryCount: r.RetryCount,
-		Position: r.Position,
+		Position: r.Position, LostOrderID: r.LostOrderID,
 	}
 	if r.UserID != "" {
 		v.UserIDHash = hasher.Hash(r.UserID)

@@ -2,7 +2,6 @@ package inspect
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -91,7 +90,9 @@ func undecided(e Explanation) Next {
 		return Next{Does: texts.Say("next.postgres_only"), Why: texts.Say("next.postgres_only_why"), When: never}
 	case e.Scope == (reservation.Scope{}):
 		return Next{Does: texts.Say("next.unknown"), Why: texts.Say("next.unknown_why"), When: never}
-	case slices.ContainsFunc(e.Record.Orders, func(o reservation.Order) bool { return o.Active }):
+	case e.PaidLate:
+		return Next{Does: texts.Say("next.paid_late"), Why: texts.Say("next.paid_late_why"), When: texts.Say("next.paid_late_when")}
+	case hasActiveOrder(e.Record):
 		return Next{Does: texts.Say("next.restore"), Why: titled(reconcile.CheckLostReservation), When: texts.Say("next.by_repair")}
 	default:
 		return Next{Does: texts.Say("next.gone"), Why: texts.Say("next.gone_why"), When: texts.Say("next.gone_when")}

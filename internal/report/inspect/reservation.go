@@ -27,6 +27,7 @@ type Explanation struct {
 	Decided  bool // false if no worker would look at it
 	// Against is set if PostgreSQL contradicts the final status. No worker looks at those again.
 	Against   *reconcile.Contradiction
+	PaidLate  bool       // its order is active again after its unit was returned, so Redis has no record of it
 	ScopeLost bool       // Redis has no complete meta and stock of its scope
 	Story     texts.Text // what happened, in a sentence; empty if a source did not answer
 	Next      Next
@@ -66,6 +67,7 @@ func (i *Inspector) explain(ctx context.Context, id string, where []candidate, n
 	if i.Stores.RedisErr == nil && !hasUnread(e, SourceRedis) {
 		i.decide(ctx, &e, member)
 		i.readGate(ctx, &e)
+		e.PaidLate = i.paidLate(ctx, &e, member)
 	}
 	e.Story, e.Next = i.story(ctx, e, member), now.next(e, i.Config)
 	e.addWaitReason(func() worker.Group { return i.consumerGroup(ctx, e.Scope.ActivityID) })
@@ -80,7 +82,26 @@ func (i *Inspector) story(ctx context.Context, e Explanation, m reservation.Memb
 	if p.Outcome == salereport.Cancelled && !p.HoldsUnit && !hasUnread(e, SourceRedis) {
 		p.ReturnedAt, _ = i.Stores.Postgres.SaleReports.ReturnedAt(ctx, p.Ref) // without it the story ends with the cancellation
 	}
+	if e.PaidLate {
+		return texts.Sentences(p.Story(i.zone()), texts.Say("story.paid_late"))
+	}
 	return p.Story(i.zone())
+}
+
+// paidLate tells an order that was paid after its unit was returned from one whose reservation Redis has lost.
+func (i *Inspector) paidLate(ctx context.Context, e *Explanation, m reservation.Member) bool {
+	if !m.Missing || !hasActiveOrder(e.Record) {
+		return false
+	}
+
+	returnedAt, err := i.Stores.Postgres.SaleReports.ReturnedAt(ctx, reservation.Ref{Scope: m.Scope, ID: m.ID})
+	addUnread(&e.Unread, SourcePostgres, err)
+
+	return !returnedAt.IsZero()
+}
+
+func hasActiveOrder(r reservation.Record) bool {
+	return slices.ContainsFunc(r.Orders, func(o reservation.Order) bool { return o.Active })
 }
 
 func inPostgres(r reservation.Record) bool { return r.Claim != nil || len(r.Orders) > 0 }

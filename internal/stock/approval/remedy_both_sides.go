@@ -1,6 +1,7 @@
 package approval
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -43,5 +44,5 @@ func (s subject) bothSides() texts.Text {
 	}
 
 	return texts.Clauses(texts.Mismatches(s.Member, s.record), texts.Say("approval.both_sides",
-		"status", orNone(s.Reservation.Status), "order", orNone(s.Reservation.OrderID), "claim", orNone(claim), "orders", orNone(strings.Join(orders, ", "))))
+		"status", orNone(s.Reservation.Status), "order", orNone(cmp.Or(s.Reservation.OrderID, s.Reservation.LostOrderID)), "claim", orNone(claim), "orders", orNone(strings.Join(orders, ", "))))
 }

@@ -1519,9 +1519,9 @@
   reports: "× no final answer:"
 
 - name: leave a winner queued until the daemon marks the order
-  file: internal/gateway/backend.go
-  find: b.options.CheckQueued = true
-  replace: b.options.CheckQueued = false
+  file: client/lookup_order.go
+  find: return g.checkWithoutOrder(ctx, s)
+  replace: return shown.found
   package: internal/tests/examples
   test: TestSlowPlainShopThroughARoll
   tier: slow
@@ -1537,9 +1537,9 @@
   reports: "× false denial:"
 
 - name: answer a new click with a cancelled order
-  file: internal/gateway/buy.go
-  find: q.CheckOrder = true
-  replace: q.CheckOrder = false
+  file: client/lookup_order.go
+  find: return g.checkOrder(ctx, shown.found)
+  replace: return shown.found
   package: internal/tests/examples
   test: TestSlowPlainShopThroughCancellations
   tier: slow

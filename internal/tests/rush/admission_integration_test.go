@@ -368,21 +368,20 @@ func (o *hangingOrders) Query(ctx context.Context, _ string, _ ...any) (pgx.Rows
 	return nil, ctx.Err()
 }
 
-func TestLookupsBeyondTheLimitAreBusy(t *testing.T) {
-	for option, limit := range map[int]int{0: 16, 3: 3, -1: 50} {
-		simulate(t, 1, func(s *shop) {
-			s.open(1, 1)
-			orders := &hangingOrders{}
-			g := s.addGateway(client.Options{Orders: orders, MaxLookups: option})
-			for range 2 { // failed queries free their places
-				buyers := s.arrive(func(b *buyer) {
-					r := b.request
-					_, b.err = g.Lookup(s.t.Context(), client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID})
-					equal(s, "response", client.ResponseTo(b.err, r.RequestID).Code, client.CodeSystemBusy)
-				}, 0, 50)
-				equal(s, "queries", int(orders.queries.Swap(0)), limit)
-				equal(s, "shed", buyers.unsent(client.KindOverloaded), 50-limit)
-			}
-		})
-	}
+func TestLookupsShareOneHangingQuery(t *testing.T) {
+	simulate(t, 1, func(s *shop) {
+		s.open(1, 1)
+		orders := &hangingOrders{}
+		g := s.addGateway(client.Options{Orders: orders})
+
+		s.arrive(func(b *buyer) {
+			r := b.request
+			_, b.err = g.Lookup(s.t.Context(), client.Query{ActivityID: r.ActivityID, SKUID: r.SKUID, UserID: r.UserID, RequestID: r.RequestID})
+			equal(s, "response", client.ResponseTo(b.err, r.RequestID).Code, client.CodeSystemBusy)
+		}, 0, 50)
+
+		// The first lookup's query, and the one that the others share.
+		atMost(s, "queries", int(orders.queries.Load()), 2)
+		time.Sleep(time.Minute) // for the last query
+	})
 }

@@ -1259,8 +1259,8 @@ order_created_without_order:
   means:
     en: >-
       Redis reported the order as created, and the buyer may have paid. The order may have been lost in a PostgreSQL
-      failover or restore.
-    zh: Redis 已告知用户下单成功，用户可能已经付款。订单可能在 PostgreSQL 切换或恢复时丢失了。
+      failover or restore. Until you decide, the buyer's lookups answer QUEUED.
+    zh: Redis 已告知用户下单成功，用户可能已经付款。订单可能在 PostgreSQL 切换或恢复时丢失了。在你做出决定之前，用户查询到的结果是 QUEUED。
   steps:
     - en: >-
         Check the payment records. If the orders are in a backup, restore them, and the task closes automatically.
@@ -1538,8 +1538,8 @@ order_renumbered:
     en: A recorded order number is missing or outdated
     zh: 记录的订单号缺失或已过时
   means:
-    en: A buyer who looks up the order may see an old number, or none. Stock is not affected.
-    zh: 用户查询时可能看到旧订单号，或看不到订单号。库存数量不受影响。
+    en: A buyer who looks up the order may see an old number, that of a lost order, or none. Stock is not affected.
+    zh: 用户查询时可能看到旧订单号、已丢失订单的订单号，或看不到订单号。库存数量不受影响。
   steps:
     - en: >-
         Update the order number: `reconciler reconcile --deep --repair`. If most numbers differ, none are updated,

@@ -121,6 +121,7 @@ last sent: 最近发送
 sends / resends / waits: 发送 / 重发 / 等待次数
 position: 消息位置
 error code: 错误码
+lost order: 丢失的订单
 release reason: 释放原因
 released: 释放时间
 

@@ -703,6 +703,15 @@ next.unknown_why:
 next.restore:
   en: restores it from its order
   zh: 根据订单恢复预占
+next.paid_late:
+  en: gives its order the next free unit, if there is one
+  zh: 如有空闲库存，优先分配给该订单
+next.paid_late_why:
+  en: 'a late payment: the order was paid after its unit was returned'
+  zh: 延迟支付：订单在其库存退回之后才支付
+next.paid_late_when:
+  en: whenever a unit is free; `reconciler status` says whether the shop has the goods
+  zh: 一有空闲库存即分配；商城是否有货，见 `reconciler status`
 next.cancelled:
   en: 'nothing: its order is cancelled'
   zh: 不处理：订单已取消
@@ -2787,6 +2796,9 @@ story.cancelled:
 story.returned:
   en: Its unit went back on sale {at}.
   zh: 其库存{at}退回重新售卖。
+story.paid_late:
+  en: It was cancelled, and paid late after its unit had gone back on sale.
+  zh: 该订单曾被取消，在其库存退回重新售卖之后才延迟支付。
 story.refused:
   en: 'The shop refused the order {at}: {reason}.'
   zh: 商城{at}拒单：{reason}。

@@ -67,6 +67,25 @@ func ReadWithRole(ctx context.Context, db Querier, ids []string) (_ map[string]r
 	return records, primary, err
 }
 
+// AcceptedLosses returns those of the reservations whose order is lost, and whose unit an operator has decided to keep reserved.
+func AcceptedLosses(ctx context.Context, db Querier, ids []string) (map[string]bool, error) {
+	rows, err := db.Query(ctx, `SELECT seckill.accepted_losses($1::text[])`, ids)
+	if err != nil {
+		return nil, err
+	}
+
+	accepted := map[string]bool{}
+
+	var id string
+
+	_, err = pgx.ForEachRow(rows, []any{&id}, func() error {
+		accepted[id] = true
+		return nil
+	})
+
+	return accepted, err
+}
+
 func read(ctx context.Context, db Querier, sql string, ids []string) (map[string]reservation.Record, error) {
 	if len(ids) == 0 {
 		return map[string]reservation.Record{}, nil
