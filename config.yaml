@@ -247,7 +247,8 @@ fencer:
   # One of: resend, release.
   # Reloadable.
   lost_message: resend
-  # Maximum resends of a lost message before its reservation is released.
+  # Maximum resends of a lost message at the expiry, before its reservation is released. Before
+  # the expiry, it gets as many early resends, and a message consumed without an answer as many again.
   # Reloadable.
   max_resends: 3
   # How to handle a reservation whose message is in the dead-letter topic. hold: open a

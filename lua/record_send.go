@@ -27,10 +27,12 @@ type SendKind string
 
 // The kinds of record_send.lua.
 const (
-	SendFirst  SendKind = "send"   // before a send: send_count + 1, last_sent_at_ms
-	SendRepeat SendKind = "repeat" // as SendFirst, for a message that was consumed without a claim: also reconciler/repeated_at_ms
-	SendAgain  SendKind = "resend" // before a resend of a lost message: resend_count + 1, last_sent_at_ms
-	SendStored SendKind = "stored" // after it: mq_position
+	SendFirst         SendKind = "send"     // before a send: send_count + 1, last_sent_at_ms
+	SendEarlyAbsent   SendKind = "absent"   // as SendFirst, and counts an early resend of a lost message
+	SendEarlyConsumed SendKind = "consumed" // as SendFirst, and counts an early resend of a consumed message
+	SendEarlyRetry    SendKind = "retry"    // instead of an early resend that no broker took: only last_sent_at_ms
+	SendAgain         SendKind = "resend"   // before a resend of a lost message: resend_count + 1, last_sent_at_ms
+	SendStored        SendKind = "stored"   // after it: mq_position
 )
 
 // RecordSendArgs are the arguments of record_send.lua.

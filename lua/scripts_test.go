@@ -323,6 +323,9 @@ func TestRecordSend(t *testing.T) {
 		return lua.RecordSendReply{Code: code, SendCount: sends, ResendCount: resends}
 	}
 	reserved, enqueued := reservation.StatusReserved, reservation.StatusEnqueued
+	resentEarly := func(kind string) func(*world) {
+		return then(in(enqueued), resv("send_count", "1", "last_sent_at_ms", "9", "reconciler/early_"+kind, "1", "reconciler/early_since", kind, "reconciler/sent_before_ms", "7"))
+	}
 	runCases(t, []scriptCase{
 		{"first send", in(reserved), run(lua.SendFirst, reserved, ""), answer(0, 1, 0), func(w *world, d dump) {
 			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "send_count", "1")
@@ -339,8 +342,23 @@ func TestRecordSend(t *testing.T) {
 				d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "resend_count", "2")
 			},
 		},
-		{"repeat", in(enqueued), run(lua.SendRepeat, enqueued, ""), answer(0, 1, 0), func(w *world, d dump) {
-			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "reconciler/repeated_at_ms", itoa(w.base), "send_count", "1")
+		{"a first early resend", then(in(enqueued), resv("last_sent_at_ms", "7")), run(lua.SendEarlyAbsent, enqueued, ""), answer(0, 1, 0), func(w *world, d dump) {
+			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "send_count", "1", "reconciler/early_absent", "1", "reconciler/early_since", "absent", "reconciler/sent_before_ms", "7")
+		}},
+		{"then one of a consumed message", resentEarly("absent"), run(lua.SendEarlyConsumed, enqueued, ""), answer(0, 2, 0), func(w *world, d dump) {
+			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "send_count", "2", "reconciler/early_consumed", "1", "reconciler/early_since", "consumed")
+		}},
+		{"a lost copy leaves it consumed", resentEarly("consumed"), run(lua.SendEarlyAbsent, enqueued, ""), answer(0, 2, 0), func(w *world, d dump) {
+			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "send_count", "2", "reconciler/early_absent", "1")
+		}},
+		{"a second of its kind", resentEarly("consumed"), run(lua.SendEarlyConsumed, enqueued, ""), answer(0, 2, 0), func(w *world, d dump) {
+			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "send_count", "2", "reconciler/early_consumed", "2")
+		}},
+		{"a retry counts nowhere", resentEarly("absent"), run(lua.SendEarlyRetry, enqueued, ""), answer(0, 1, 0), func(w *world, d dump) {
+			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base))
+		}},
+		{"another send keeps only the counts", resentEarly("consumed"), run(lua.SendFirst, enqueued, ""), answer(0, 2, 0), func(w *world, d dump) {
+			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "send_count", "2", "reconciler/early_since", "")
 		}},
 		{
 			"the last attempt never moves back", then(in(reserved), resv("last_sent_at_ms", "9007199254740000")),

@@ -331,7 +331,7 @@ var faults = map[string]faultCase{
 	},
 	reconcile.CheckOrderCreatedWithoutOrder: {
 		fault: func(s *sale, all []booking) string { s.finish(all[30]); return all[30].id },
-		also:  []string{"count_drift"},
+		also:  []string{"count_drift", "order_renumbered"},
 		heal:  func(s *sale, all []booking) { s.order(all[30]) },
 	},
 	reconcile.CheckOrderAfterFence: {

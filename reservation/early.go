@@ -17,7 +17,7 @@ type EarlyDelay struct {
 // RecoversEarly reports whether anything is done before a reservation expires.
 func (p Policy) RecoversEarly() bool { return p.FirstLook > 0 }
 
-// ResendsEarly reports whether the policy allows the early resend.
+// ResendsEarly reports whether the policy allows early resends.
 func (p Policy) ResendsEarly() bool { return p.LostMessage == LostMessageResend && p.MaxResends > 0 }
 
 // UsualWait is how long a consumer may take to answer before anything seems wrong.
@@ -33,7 +33,7 @@ func (p Policy) WalkDelay() EarlyDelay { return EarlyDelay{age: p.WalkAge(), set
 // protects a release, whereas a second copy is harmless.
 func (p Policy) HintDelay() EarlyDelay { return EarlyDelay{age: p.FirstLook, settle: p.Settle / 5} }
 
-// Resend is the time from a send to the early resend of its absent message.
+// Resend is the time from a send to the first early resend of its absent message.
 func (d EarlyDelay) Resend() time.Duration { return max(d.age, d.settle) }
 
 // PlanEarly returns what early recovery does on the input's evidence, and the Redis time from which it may do so. That
@@ -47,15 +47,15 @@ func PlanEarly(in Input, delay EarlyDelay) (a Action, atMS int64, ok bool) {
 	case in.Orders.State != OrderNone: // fenced, contradictory or unread: that is left to the fencer
 	case in.Messages.State == MessageAbsent:
 		a = in.resend(cmp.Or(in.Messages.Cause, "message_lost"))
-		atMS, ok = in.EarlyResendMS(delay)
+		atMS, ok = in.EarlyResendMS(EarlyAbsent, delay)
 	case in.Messages.Deleted(): // the consumer may have read it before the broker deleted it, so there is no hurry
 		a = in.resend(in.Messages.Cause)
-		atMS, ok = in.EarlyResendMS(in.Policy.WalkDelay())
+		atMS, ok = in.EarlyResendMS(EarlyAbsent, in.Policy.WalkDelay())
 	case in.Messages.State == MessageConsumed:
 		// A consumer skips what lands on the offsets that a crashed broker reuses. But it may also have acknowledged
 		// the message before it orders, so this gets the walk's time too. Row 14 counts the release, if one follows.
 		a = in.act(10, VerbResend, nil, causeConsumed)
-		atMS, ok = in.EarlyResendMS(in.Policy.WalkDelay())
+		atMS, ok = in.EarlyResendMS(EarlyConsumed, in.Policy.WalkDelay())
 	}
 
 	if !ok || a.Task != nil {
@@ -86,19 +86,60 @@ func (in Input) earlyAnswerMS(delay EarlyDelay) (atMS int64, ok bool) {
 	return in.beforeExpiry(dueMS, r.Status.Unsent())
 }
 
-// EarlyResendMS is the Redis time from which the reservation may get its one early resend, NowMS or later. It needs no
-// evidence, so it tells when a search is worth making. ok is false if the reservation gets none.
+// EarlyKind is why a message is resent early.
+type EarlyKind string
+
+// The kinds of early resends. Each is counted on its own.
+const (
+	EarlyAbsent   EarlyKind = "absent"   // no broker has the message
+	EarlyConsumed EarlyKind = "consumed" // the consumer has passed it without a claim
+)
+
+// EarlyResends is what a reservation records of its early resends. Each is recorded before it is made, so neither a
+// crash nor a restart leads to more.
+type EarlyResends struct {
+	Absent, Consumed int64
+	// Since is empty unless the last send was an early resend. It is [EarlyConsumed] if any since the last other send was.
+	Since EarlyKind
+	// SentBeforeMS is [Reservation].LastSentAtMS as of that other send.
+	SentBeforeMS int64
+}
+
+// Of is the number of early resends of a kind.
+func (e EarlyResends) Of(kind EarlyKind) int64 {
+	if kind == EarlyConsumed {
+		return e.Consumed
+	}
+
+	return e.Absent
+}
+
+// maxDoublings keeps a wait from overflowing. Even a millisecond has then grown to hours.
+const maxDoublings = 24
+
+// EarlyResendMS is the Redis time from which the reservation may get its next early resend of a kind, NowMS or later. It
+// needs no evidence, so it tells when a search is worth making. ok is false if the reservation gets none.
 //
-// Every send is on record before it is made, so neither a crash nor a restart leads to a second early one.
-// One that no broker took does not count.
-func (in Input) EarlyResendMS(delay EarlyDelay) (atMS int64, ok bool) {
+// The wait after the last send doubles with each resend of that kind: by default 2, 4 and 8 seconds for an absent
+// message, and 30, 60 and 120 for a consumed one.
+func (in Input) EarlyResendMS(kind EarlyKind, delay EarlyDelay) (atMS int64, ok bool) {
 	r := &in.Member.Reservation
+	made := r.Early.Of(kind)
+	dueMS := r.LastAttemptMS() + delay.Resend().Milliseconds()<<min(made, maxDoublings)
 
-	unused := r.LastSentAtMS <= r.UpdatedAtMS || in.EarlySendBlocked // UpdatedAtMS is when it became ENQUEUED
+	if in.RetriesEarly(kind) {
+		made--
+		dueMS = max(r.AwaitedSinceMS()+delay.age.Milliseconds(), r.LastAttemptMS()+delay.settle.Milliseconds())
+	}
+
 	sendable := in.Refusals < in.Policy.MaxRefusals && in.unbuildable() == nil
-	dueMS := max(r.UpdatedAtMS+delay.age.Milliseconds(), r.LastAttemptMS()+delay.settle.Milliseconds())
 
-	return in.beforeExpiry(dueMS, r.Status == StatusEnqueued && in.Policy.ResendsEarly() && unused && sendable)
+	return in.beforeExpiry(dueMS, r.Status == StatusEnqueued && in.Policy.ResendsEarly() && made < in.Policy.MaxResends && sendable)
+}
+
+// RetriesEarly reports whether the next early resend only stands in for the last, which no broker took.
+func (in Input) RetriesEarly(kind EarlyKind) bool {
+	return in.EarlySendBlocked && in.Member.Reservation.Early.Of(kind) > 0
 }
 
 // beforeExpiry takes an action's own time and condition, and adds the conditions that hold for all.
@@ -109,14 +150,14 @@ func (in Input) beforeExpiry(dueMS int64, allowed bool) (atMS int64, ok bool) {
 	return atMS, allowed && in.Policy.RecoversEarly() && !m.Missing && m.Malformed == nil && atMS < m.Reservation.ExpiresAtMS
 }
 
-// Repeated reports whether the last send was the early resend of a message that had been consumed without a claim.
-func (r Reservation) Repeated() bool { return r.RepeatedAtMS > 0 && r.RepeatedAtMS == r.LastSentAtMS }
+// Repeated reports whether the message was consumed without a claim, and has been resent since by early recovery alone.
+func (r Reservation) Repeated() bool { return r.Early.Since == EarlyConsumed }
 
-// AwaitedSinceMS is the time from which the consumer owes an answer. It is [Reservation.LastAttemptMS], except that a
-// repeat gives no more time: that would hide a faulty consumer.
+// AwaitedSinceMS is the time from which the consumer owes an answer. It is [Reservation.LastAttemptMS], except that an
+// early resend gives no more time: that would hide a faulty consumer.
 func (r Reservation) AwaitedSinceMS() int64 {
-	if r.Repeated() {
-		r.LastSentAtMS = 0 // any send before the early one preceded UpdatedAtMS
+	if r.Early.Since != "" {
+		r.LastSentAtMS = r.Early.SentBeforeMS
 	}
 
 	return r.LastAttemptMS()

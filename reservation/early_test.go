@@ -1,6 +1,7 @@
 package reservation_test
 
 import (
+	"maps"
 	"testing"
 	"time"
 
@@ -9,7 +10,6 @@ import (
 
 func TestDecideEarly(t *testing.T) {
 	type input = reservation.Input
-
 	const (
 		sentMS    = 1_000_000
 		expiresMS = 1_900_000
@@ -55,13 +55,11 @@ func TestDecideEarly(t *testing.T) {
 			in.Member.Reservation.SendCount = 1
 			in.Member.Reservation.LastSentAtMS = sentMS - 5
 		}},
-		"sent early before": {"", func(in *input) {
-			in.Member.Reservation.SendCount = 1
-			in.Member.Reservation.LastSentAtMS = sentMS + 5
-		}},
+		"sent early three times":  {"", func(in *input) { in.Member.Reservation.Early.Absent = 3 }},
+		"sent early a moment ago": {"", func(in *input) { in.Member.Reservation.Early.Absent = 1 }},
 		"no broker took that": {reservation.VerbResend, func(in *input) {
-			in.Member.Reservation.SendCount = 1
-			in.Member.Reservation.LastSentAtMS = sentMS + 5
+			in.Member.Reservation.Early = reservation.EarlyResends{Absent: 3, Since: reservation.EarlyAbsent}
+			in.Member.Reservation.LastSentAtMS = sentMS + 20_000
 			in.EarlySendBlocked = true
 		}},
 		"the fencer has a task": {"", func(in *input) {
@@ -96,6 +94,12 @@ func TestWhenEarlyRecoveryActs(t *testing.T) {
 		messages reservation.MessageEvidence
 	}
 
+	resentEarly := func(absent, consumed int64) func(*reservation.Input) {
+		return func(in *reservation.Input) {
+			in.Member.Reservation.Early = reservation.EarlyResends{Absent: absent, Consumed: consumed}
+		}
+	}
+
 	all := []evidence{
 		{reservation.OrderRejected, reservation.MessageEvidence{}},
 		{reservation.OrderNone, reservation.MessageEvidence{State: reservation.MessageAbsent}},
@@ -118,7 +122,10 @@ func TestWhenEarlyRecoveryActs(t *testing.T) {
 		"max_resends: 0":        {func(in *reservation.Input) { in.Policy.MaxResends = 0 }, [5]int64{0, never, never, never, never}},
 		"lost_message: release": {func(in *reservation.Input) { in.Policy.LostMessage = reservation.LostMessageRelease }, [5]int64{0, never, never, never, never}},
 		"it expires first":      {func(in *reservation.Input) { in.Member.Reservation.ExpiresAtMS = sentMS + 30_000 }, [5]int64{0, 2, never, never, never}},
-		"resent before":         {func(in *reservation.Input) { in.Member.Reservation.LastSentAtMS = sentMS + 1 }, [5]int64{0, never, never, never, never}},
+		"resent once":           {resentEarly(1, 1), [5]int64{0, 4, 60, 60, never}},
+		"resent twice":          {resentEarly(2, 2), [5]int64{0, 8, 120, 120, never}},
+		"absent three times":    {resentEarly(3, 0), [5]int64{0, never, never, 30, never}},
+		"consumed three times":  {resentEarly(0, 3), [5]int64{0, 2, 30, never, never}},
 		"not marked as sent":    {func(in *reservation.Input) { in.Member.Reservation.Status = reservation.StatusReserved }, [5]int64{1, never, never, never, never}},
 	} {
 		for i, e := range all {
@@ -205,4 +212,27 @@ func earlyInputs(sentMS int64) map[string]reservation.Input {
 	}
 
 	return inputs
+}
+
+func TestNoEarlyResendGivesTheConsumerMoreTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		notes     map[string]string
+		awaitedMS int64
+		repeated  bool
+	}{
+		"another send came last": {map[string]string{"reconciler/early_consumed": "2"}, 9000, false},
+		"absent":                 {map[string]string{"reconciler/early_since": "absent", "reconciler/sent_before_ms": "0"}, 1000, false},
+		"consumed":               {map[string]string{"reconciler/early_since": "consumed", "reconciler/sent_before_ms": "0"}, 1000, true},
+		"after an operator's":    {map[string]string{"reconciler/early_since": "consumed", "reconciler/sent_before_ms": "5000"}, 5000, true},
+		"by 0.11.0":              {map[string]string{"reconciler/repeated_at_ms": "9000"}, 1000, true},
+		"by 0.11.0, and again":   {map[string]string{"reconciler/repeated_at_ms": "5000"}, 9000, false},
+	} {
+		fields := map[string]string{"status": "ENQUEUED", "updated_at_ms": "1000", "last_sent_at_ms": "9000"}
+		maps.Copy(fields, c.notes)
+
+		r, _ := reservation.Parse(reservation.Scope{}, "r", fields)
+		if r.AwaitedSinceMS() != c.awaitedMS || r.Repeated() != c.repeated || r.Own != "" {
+			t.Errorf("%s: %+v is awaited since %d", name, r, r.AwaitedSinceMS())
+		}
+	}
 }

@@ -24,10 +24,12 @@ type SendRecord string
 
 // The modes of record_send.lua.
 const (
-	RecordSend   SendRecord = "send"   // before a send
-	RecordRepeat SendRecord = "repeat" // before the early resend of a consumed message
-	RecordResend SendRecord = "resend" // one resend of a lost message more
-	RecordStored SendRecord = "stored" // the position that the broker acknowledged
+	RecordSend          SendRecord = "send"     // before a send
+	RecordEarlyAbsent   SendRecord = "absent"   // before an early resend of a lost message
+	RecordEarlyConsumed SendRecord = "consumed" // before an early resend of a consumed message
+	RecordEarlyRetry    SendRecord = "retry"    // before an early resend that stands in for one which no broker took
+	RecordResend        SendRecord = "resend"   // one resend of a lost message more
+	RecordStored        SendRecord = "stored"   // the position that the broker acknowledged
 )
 
 // Effect is one script call on a reservation. Effects are idempotent, and each script checks again

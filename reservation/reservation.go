@@ -29,12 +29,12 @@ type Reservation struct {
 	ReleaseReason string
 	ReleasedAtMS  int64
 	SchemaVersion int64
-	RetryCount    int64  // how often it was made to wait
-	SendCount     int64  // sends recorded before they were made
-	ResendCount   int64  // sends of a message that was proved lost
-	LastSentAtMS  int64  // written before each send
-	RepeatedAtMS  int64  // LastSentAtMS of the early resend of a consumed message
-	Position      string // mq_position: broker,queueId,queueOffset,offsetMsgId
+	RetryCount    int64        // how often it was made to wait
+	SendCount     int64        // sends recorded before they were made
+	ResendCount   int64        // sends of a message that was proved lost
+	LastSentAtMS  int64        // written before each send
+	Early         EarlyResends // they count in SendCount too
+	Position      string       // mq_position: broker,queueId,queueOffset,offsetMsgId
 
 	Own OwnFields `json:"-"` // what the shop has added, for its message
 }
@@ -55,8 +55,14 @@ var Fields = []string{
 
 // The daemon's own notes are not among [Fields]. No field of a shop can have a slash in its name.
 const (
-	notePrefix      = "reconciler/"
-	lostOrderField  = notePrefix + "lost_order_id"
+	notePrefix     = "reconciler/"
+	lostOrderField = notePrefix + "lost_order_id"
+
+	earlyAbsentField   = notePrefix + "early_absent"
+	earlyConsumedField = notePrefix + "early_consumed"
+	earlySinceField    = notePrefix + "early_since"
+	sentBeforeField    = notePrefix + "sent_before_ms"
+	// repeatedAtField is how release 0.11.0 noted its one early resend of a consumed message.
 	repeatedAtField = notePrefix + "repeated_at_ms"
 )
 
@@ -114,7 +120,13 @@ func readNumbers(r *Reservation, fields map[string]string) (malformed *Malformed
 	r.SendCount = number("send_count")
 	r.ResendCount = number("resend_count")
 	r.LastSentAtMS = number("last_sent_at_ms")
-	r.RepeatedAtMS = number(repeatedAtField)
+	r.Early = EarlyResends{
+		Absent: number(earlyAbsentField), Consumed: number(earlyConsumedField),
+		Since: EarlyKind(fields[earlySinceField]), SentBeforeMS: number(sentBeforeField),
+	}
+	if repeatedAtMS := number(repeatedAtField); repeatedAtMS > 0 && repeatedAtMS == r.LastSentAtMS {
+		r.Early = EarlyResends{Consumed: 1, Since: EarlyConsumed}
+	}
 	return malformed
 }
 

@@ -158,7 +158,7 @@ func (d *Dispatcher) Resend(ctx context.Context, cases []worker.Case, tally *wor
 // and moves no score: what is still lost at the expiry is left to [Dispatcher.Resend].
 func (d *Dispatcher) SendEarly(ctx context.Context, cases []worker.Case, tally *worker.Tally) {
 	var chains [][]reservation.Effect
-	for _, s := range d.send(ctx, cases, tally) {
+	for _, s := range d.sendAs(ctx, cases, earlyRecord, tally) {
 		d.count(s, worker.DoneSentEarly, tally)
 		d.noteEarlySend(s)
 		// Where probes decide, a copy at the recorded position could later pass for one.
@@ -174,6 +174,17 @@ func (d *Dispatcher) SendEarly(ctx context.Context, cases []worker.Case, tally *
 	}
 }
 
+func earlyRecord(c worker.Case) reservation.SendRecord {
+	switch {
+	case c.Input.RetriesEarly(c.EarlyKind()):
+		return reservation.RecordEarlyRetry
+	case c.Repeats():
+		return reservation.RecordEarlyConsumed
+	default:
+		return reservation.RecordEarlyAbsent
+	}
+}
+
 // SendAgain sends messages once more because an operator asks for it, and returns the results by reservation. That does
 // not count towards max_resends. A reservation that has changed since it was read is left out.
 func (d *Dispatcher) SendAgain(ctx context.Context, cases []worker.Case, tally *worker.Tally) map[string]reservation.SendResult {
@@ -184,22 +195,21 @@ func (d *Dispatcher) SendAgain(ctx context.Context, cases []worker.Case, tally *
 	return results
 }
 
-// send records the sends and makes those that could be recorded.
 func (d *Dispatcher) send(ctx context.Context, cases []worker.Case, tally *worker.Tally) []sent {
+	return d.sendAs(ctx, cases, func(worker.Case) reservation.SendRecord { return reservation.RecordSend }, tally)
+}
+
+// sendAs records the sends and makes those that could be recorded.
+func (d *Dispatcher) sendAs(ctx context.Context, cases []worker.Case, record func(worker.Case) reservation.SendRecord, tally *worker.Tally) []sent {
 	if len(cases) == 0 || d.Actor.Observe.Now(ctx) {
 		return nil
 	}
 	chains := make([][]reservation.Effect, len(cases))
 	for i, c := range cases {
-		record := reservation.RecordSend
-		if c.Repeats() {
-			record = reservation.RecordRepeat
-		}
-
 		m := c.Member()
 		chains[i] = []reservation.Effect{{
 			Op: reservation.OpRecordSend, Scope: m.Scope, ID: m.ID,
-			Expected: string(m.Reservation.Status), Record: record,
+			Expected: string(m.Reservation.Status), Record: record(c),
 		}}
 	}
 	var recorded []worker.Case

@@ -24,6 +24,10 @@ var waysOutOfHalts = []wayOut{
 			s.awaitOrder(user)
 		}
 	})}},
+	{kind: "dropped_messages", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.set("FENCER_MAX_RELEASE_MIN=1")
+		s.dropFirstDeliveries(buyers(3))
+	}, steps: []step{skipped, typed}},
 	{kind: "all_rejected", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.run(exitDone, "scope create $ACTIVITY --sku large --version 1 --total 100 --starts now --ends +1h")
 		for _, user := range buyers(100) {
@@ -147,6 +151,25 @@ func (s *troubledShop) dropMessages(users []string) {
 	dropped := 0
 	s.consumes = func([]byte) { dropped++ }
 	s.await(func() error { return saletest.Replied(dropped, nil, dropped >= len(users)) })
+}
+
+// dropFirstDeliveries leaves reservations whose early resend is due, and a consumer that orders on that second delivery.
+func (s *troubledShop) dropFirstDeliveries(users []string) {
+	for _, user := range users {
+		s.reserve(s.sale, user, reservation.StatusEnqueued)
+		s.send(s.route.topic, "reservation_id", user)
+	}
+
+	dropped := 0
+	s.consumes = func([]byte) { dropped++ }
+	s.await(func() error { return saletest.Replied(dropped, nil, dropped >= len(users)) })
+
+	sentAt := time.Now().Add(-reservation.UsualWait).UnixMilli()
+	for _, user := range users {
+		s.inRedis("hset", reservation.DefaultKeyspace.Reservation(s.sale, user), "reserved_at_ms", sentAt, "updated_at_ms", sentAt)
+	}
+
+	s.startConsumer()
 }
 
 // dueForRelease leaves reservations that the daemon will fence and release.

@@ -18,7 +18,7 @@ type Settler interface {
 	Settle(ctx context.Context, cases []worker.Case, tally *worker.Tally)
 }
 
-// Sender sends a message once more before its reservation expires.
+// Sender sends a message again before its reservation expires.
 type Sender interface {
 	SendEarly(ctx context.Context, cases []worker.Case, tally *worker.Tally)
 	// Refusals is how often a broker has refused this message.
@@ -46,7 +46,10 @@ func (a actor) inputs(pages []reservation.Page) (inputs []reservation.Input) {
 
 	for _, page := range pages {
 		for _, m := range page.Members {
-			inputs = append(inputs, reservation.Input{Member: m, NowMS: page.NowMS, Refusals: a.sender.Refusals(m.ID), Policy: policy})
+			inputs = append(inputs, reservation.Input{
+				Member: m, NowMS: page.NowMS, Policy: policy,
+				Refusals: a.sender.Refusals(m.ID), EarlySendBlocked: a.sender.EarlySendBlocked(m.ID),
+			})
 		}
 	}
 
@@ -108,10 +111,11 @@ func (a actor) forbidden(ctx context.Context) bool {
 	return a.worker.Actor.Observe.Now(ctx) || a.paused(ctx, worker.JobFencer)
 }
 
-// act releases, resends and confirms, in that order. It drops the cases that a pause, a sanity check or a hold forbids.
-func (a actor) act(ctx context.Context, cases []worker.Case, tally *worker.Tally) {
+// act releases, resends and confirms, in that order. It drops the cases that a pause, a sanity check or a hold forbids,
+// and returns the resends.
+func (a actor) act(ctx context.Context, cases []worker.Case, tally *worker.Tally) (resent []worker.Case) {
 	if len(cases) == 0 || a.forbidden(ctx) {
-		return
+		return nil
 	}
 
 	if releases, others := worker.Split(cases, (*worker.Case).Releases); len(releases) > 0 && a.paused(ctx, worker.JobCompensator) {
@@ -123,12 +127,12 @@ func (a actor) act(ctx context.Context, cases []worker.Case, tally *worker.Tally
 	held, err := a.worker.Scopes.Held(ctx) // a hold may have begun while the evidence was gathered
 	if err != nil {
 		tally.Failed(fmt.Errorf("read which scopes are held: %w", err))
-		return
+		return nil
 	}
 
 	_, cases = worker.Split(cases, func(c *worker.Case) bool { return held[c.Input.Member.Scope] })
 	for i := range cases {
-		if c := &cases[i]; !c.Repeats() || !c.Input.Member.Reservation.Repeated() { // a repeat that no broker took was counted then
+		if c := &cases[i]; !c.Repeats() || isFirstRepeat(c) { // the alert about consumed messages counts buyers
 			tally.Decided(c.Member(), c.Action, false)
 		}
 	}
@@ -139,6 +143,12 @@ func (a actor) act(ctx context.Context, cases []worker.Case, tally *worker.Tally
 	a.settler.Settle(ctx, rejected, tally)
 	a.sender.SendEarly(ctx, lost, tally)
 	a.worker.Actor.Carry(ctx, ordered, tally)
+
+	return lost
+}
+
+func isFirstRepeat(c *worker.Case) bool {
+	return c.Repeats() && c.Input.Member.Reservation.Early.Consumed == 0
 }
 
 func refOf(in *reservation.Input) reservation.Ref {

@@ -55,13 +55,15 @@ func (h *Hints) keepDue(inputs []reservation.Input) (due []reservation.Input) {
 	for _, in := range inputs {
 		r := &in.Member.Reservation
 
-		switch atMS, resends := in.EarlyResendMS(in.Policy.HintDelay()); {
+		switch atMS, resends := in.EarlyResendMS(reservation.EarlyAbsent, in.Policy.HintDelay()); {
 		case r.Status.Unsent() && in.NowMS < r.ExpiresAtMS:
 			// No send is on record. A gateway is about to record that of a young one, while an old one waits for the scanner,
 			// maybe through an outage. So the wait grows with the age.
 			age := time.Duration(in.NowMS-r.ReservedAtMS) * time.Millisecond
 			h.undecided.searchIn(in.Member.ID, min(age, in.Policy.Settle))
-		case !resends:
+		case !resends, in.EarlySendBlocked:
+			// Only the walk retries a send that no broker took. Each attempt counts towards the alert
+			// SeckillLostMessages, which frequent retries would trigger.
 			h.undecided.endSearch(in.Member.ID)
 		case in.NowMS < atMS:
 			h.undecided.searchIn(in.Member.ID, time.Duration(atMS-in.NowMS)*time.Millisecond)
@@ -74,7 +76,7 @@ func (h *Hints) keepDue(inputs []reservation.Input) (due []reservation.Input) {
 }
 
 // findAbsent returns the reservations whose message is absent. It ends the search for one that was found or deleted,
-// so only an unreadable one is tried again.
+// so only an absent or unreadable one is tried again.
 func (h *Hints) findAbsent(ctx context.Context, inputs []reservation.Input) (absent []reservation.Input) {
 	h.actor().search(ctx, inputs)
 
@@ -118,6 +120,6 @@ func (h *Hints) decideAbsent(ctx context.Context, absent []reservation.Input, ta
 // The walk never searches for a POP consumer's messages, so those stay the hints'. Only for such a consumer, whose offsets
 // show no acknowledgements, does an absent message need a probe: see [reservation.Probing].
 func walkResends(in reservation.Input) bool {
-	atMS, resends := in.EarlyResendMS(in.Policy.WalkDelay())
+	atMS, resends := in.EarlyResendMS(reservation.EarlyAbsent, in.Policy.WalkDelay())
 	return resends && atMS <= in.NowMS && in.Messages.Probing == reservation.NoProbe
 }

@@ -72,7 +72,7 @@ func TestAnAbsentMessageWaitsForFirstLookAndAFifthOfSettle(t *testing.T) {
 				s.run(70)
 
 				want := max(firstLook, settle/5)
-				if after := b.resentAfter; len(after) != 1 || after[0] < want || after[0] > want+2*time.Second {
+				if after := b.resentAfter; len(after) == 0 || after[0] < want || after[0] > want+2*time.Second {
 					s.t.Errorf("first_look %s, settle %s: resent after %v, want %s", firstLook, settle, after, want)
 				}
 			})
@@ -230,7 +230,7 @@ func TestAPreventedAttemptDoesNotDelayTheNext(t *testing.T) {
 				s.want(ordered, winner)
 				s.want(released, loser)
 
-				if len(lost.resentAfter) != 1 {
+				if len(lost.resentAfter) == 0 {
 					s.t.Errorf("%s for %d s: resent after %v", obstacle, seconds, lost.resentAfter)
 				}
 			})
@@ -266,13 +266,13 @@ func TestRefusalsAmongOrdersStayFast(t *testing.T) {
 	})
 }
 
-func TestOnlyAnAbsentMessageIsResentAndOnlyOnce(t *testing.T) {
+func TestOnlyAnAbsentMessageIsResentWithDoublingWaits(t *testing.T) {
 	const settle = 2 * time.Second
 
 	for _, count := range []int{1, 900} {
 		for message, want := range map[reservation.MessageEvidence]int{
-			{State: reservation.MessageAbsent}:                                                                      1,
-			{State: reservation.MessageAbsent, Probing: reservation.ProbeNeeded}:                                    1,
+			{State: reservation.MessageAbsent}:                                                                      3,
+			{State: reservation.MessageAbsent, Probing: reservation.ProbeNeeded}:                                    3,
 			{State: reservation.MessagePending}:                                                                     0,
 			reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: "broker_missing"}:                 0,
 			reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: reservation.CauseRetentionPassed}: 0,
@@ -287,8 +287,18 @@ func TestOnlyAnAbsentMessageIsResentAndOnlyOnce(t *testing.T) {
 				for _, b := range s.buyers {
 					s.want(enqueued, b)
 
-					if after := b.resentAfter; len(after) != want || (want > 0 && (after[0] < settle || after[0] > settle+time.Second)) {
-						s.t.Fatalf("one of %d messages that are %+v was resent after %v", count, message, after)
+					if len(b.resentAfter) != want {
+						s.t.Fatalf("one of %d messages that are %+v was resent after %v", count, message, b.resentAfter)
+					}
+
+					var last time.Duration
+
+					for i, after := range b.resentAfter {
+						if wait := after - last; wait < settle<<i-time.Millisecond || wait > settle<<i+time.Second {
+							s.t.Fatalf("one of %d messages was resent after %v", count, b.resentAfter)
+						}
+
+						last = after
 					}
 				}
 			})

@@ -25,6 +25,8 @@ type Seen struct {
 	Unreleased map[reservation.VersionID]int64
 	// Unanswered lists the reservations without a claim, from the age of [reservation.UsualWait].
 	Unanswered map[reservation.Scope][]worker.Unanswered
+	// Repeated lists those of them whose consumed message this walk has resent for the first time.
+	Repeated map[reservation.Scope][]worker.Unanswered
 }
 
 // sumUp also replaces the memory. After an incomplete round, nothing is said to have ended.
@@ -32,7 +34,7 @@ func (w *Walk) sumUp(r *round) Seen {
 	s := Seen{
 		Waits:    worker.Waits{Groups: w.groups.last, Scopes: map[string]time.Duration{}},
 		Complete: r.complete, Unsent: map[reservation.Scope]bool{}, Expired: map[reservation.Scope]bool{}, Stuck: map[reservation.Scope]bool{},
-		Unreleased: map[reservation.VersionID]int64{}, Unanswered: map[reservation.Scope][]worker.Unanswered{},
+		Unreleased: map[reservation.VersionID]int64{}, Unanswered: map[reservation.Scope][]worker.Unanswered{}, Repeated: w.repeated,
 	}
 
 	waits := map[worker.Wait]worker.Wait{}

@@ -283,6 +283,14 @@ func (s *shop) SendEarly(_ context.Context, cases []worker.Case, _ *worker.Tally
 	for _, c := range cases {
 		b := s.buyers[c.Member().ID]
 		b.Reservation.LastSentAtMS = time.Now().UnixMilli()
+		b.Reservation.Early.Since = c.EarlyKind()
+
+		if c.Repeats() {
+			b.Reservation.Early.Consumed++
+		} else {
+			b.Reservation.Early.Absent++
+		}
+
 		b.resentAfter = append(b.resentAfter, time.Since(time.UnixMilli(b.Reservation.ReservedAtMS)))
 	}
 }

@@ -69,7 +69,7 @@ func (r *round) explain(ctx context.Context, in *reservation.Input) (_ buyer, ex
 		return buyer{cause: worker.WaitUnsent}, true
 	}
 
-	if res.Repeated() && !in.EarlySendBlocked { // if no broker took the copy, sending it again needs a search
+	if res.Repeated() && !nextRepeatIsDue(in) {
 		return buyer{cause: declined}, true
 	}
 
@@ -93,6 +93,11 @@ func (r *round) explain(ctx context.Context, in *reservation.Input) (_ buyer, ex
 
 		return before, reusable && !mayHaveLeftQueue
 	}
+}
+
+func nextRepeatIsDue(in *reservation.Input) bool {
+	atMS, resends := in.EarlyResendMS(reservation.EarlyConsumed, in.Policy.WalkDelay())
+	return resends && atMS <= in.NowMS
 }
 
 // group returns an activity's consumer group and its index, or [noGroup]. A round reads the offsets once, when it first needs them.

@@ -27,6 +27,7 @@ type Walk struct {
 	groups   groupWatch
 	buyers   map[reservation.Ref]buyer // those without an answer
 	answered answered
+	repeated map[reservation.Scope][]worker.Unanswered // see [Seen].Repeated
 }
 
 func (w *Walk) newActor() actor {
@@ -45,6 +46,8 @@ func (w *Walk) Pass(ctx context.Context) (Seen, *worker.Tally) {
 		tally.Failed(fmt.Errorf("list scopes: %w", err))
 		return Seen{}, tally
 	}
+
+	w.repeated = map[reservation.Scope][]worker.Unanswered{}
 
 	r := w.walk(ctx, scopes, tally)
 	if w.groups.doubt(r.presumed) {
@@ -159,12 +162,6 @@ func (r *round) counted(pages []reservation.Page) []reservation.Input {
 		return awaitsAnswer(in) && in.NowMS >= in.Member.Reservation.ReservedAtMS+reservation.UsualWait.Milliseconds()
 	})
 
-	// Only the walk repeats a send that no broker took. Each attempt counts towards the alert SeckillLostMessages,
-	// which retries every second would trigger.
-	for i := range inputs {
-		inputs[i].EarlySendBlocked = r.Sender.EarlySendBlocked(inputs[i].Member.ID)
-	}
-
 	return inputs
 }
 
@@ -185,5 +182,10 @@ func (r *round) submit(ctx context.Context, inputs []reservation.Input) {
 	}
 
 	_, writable := worker.Split(inputs, func(in *reservation.Input) bool { return r.readOnly[in.Member.Scope] })
-	r.actor.act(ctx, r.actor.decide(writable), r.done)
+	for _, c := range r.actor.act(ctx, r.actor.decide(writable), r.done) {
+		if isFirstRepeat(&c) {
+			scope := c.Input.Member.Scope
+			r.repeated[scope] = append(r.repeated[scope], worker.UnansweredOf(&c.Input))
+		}
+	}
 }

@@ -362,7 +362,8 @@ type Fencer struct {
 	// How to handle a reservation whose message is proven absent. resend: resend up to
 	// max_resends times, then release. release: release immediately.
 	LostMessage string `yaml:"lost_message" oneof:"resend release" reload:"yes"`
-	// Maximum resends of a lost message before its reservation is released.
+	// Maximum resends of a lost message at the expiry, before its reservation is released. Before
+	// the expiry, it gets as many early resends, and a message consumed without an answer as many again.
 	MaxResends int64 `yaml:"max_resends" reload:"yes"`
 	// How to handle a reservation whose message is in the dead-letter topic. hold: open a
 	// task, and release after dead_letter_after. release: release immediately.

@@ -1,11 +1,14 @@
 package daemon_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -21,7 +24,17 @@ func (s *silentShop) wantSends(want string, ids ...string) {
 	}
 }
 
-func TestAConsumedMessageWithoutAClaimIsSentOnceMore(t *testing.T) {
+// lastSentAgo moves all times of the reservations into the past.
+func (s *silentShop) lastSentAgo(ago time.Duration, ids ...string) {
+	s.t.Helper()
+
+	for _, id := range ids {
+		atMS := time.Now().Add(-ago).UnixMilli()
+		s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id), "reserved_at_ms", atMS, "updated_at_ms", atMS, "last_sent_at_ms", atMS)
+	}
+}
+
+func TestAConsumedMessageWithoutAClaimIsSentAgain(t *testing.T) {
 	t.Parallel()
 
 	s := newSilentShop(t, 5)
@@ -38,6 +51,17 @@ func TestAConsumedMessageWithoutAClaimIsSentOnceMore(t *testing.T) {
 	s.wantAfterPass(0, 0)
 	s.wantSends("1", declined)
 	s.wantSends("", inWork)
+
+	for _, step := range []struct {
+		after time.Duration
+		sends string
+	}{{50 * time.Second, "1"}, {70 * time.Second, "2"}, {70 * time.Second, "2"}, {130 * time.Second, "3"}, {30 * time.Minute, "3"}} {
+		s.lastSentAgo(step.after, declined)
+		s.states.Clear()
+		s.restart()
+		s.wantAfterPass(0, 0)
+		s.wantSends(step.sends, declined)
+	}
 
 	s.expireNow([]string{declined})
 	s.eventually(patience, func() error {
@@ -87,4 +111,44 @@ func TestAQueuedRepeatHidesNoFaultyConsumer(t *testing.T) {
 	s.expireNow(ids[:1])
 	s.decideTogether(approval.Release)
 	s.wantAfterPass(0, 0) // one decision covers them, and a queued copy still gets its chance
+}
+
+func TestRescuedBuyersCountAgainstTheConsumer(t *testing.T) {
+	t.Parallel()
+
+	for dropped, tasks := range map[int]int{2: 0, 5: 1} {
+		s := newSilentShop(t, 5)
+		ids := s.sentAgo(dropped, 50*time.Second)
+		silentAt := time.Now().Add(11 * time.Second)
+
+		s.step(daemon.JobEarlyRecovery)
+		s.wantSends("1", ids...)
+
+		for _, id := range ids {
+			s.mustOrder(id)
+		}
+
+		stacktest.Await(t, "the minute to pass", func() bool { return time.Now().After(silentAt) })
+		s.wantAfterPass(0, 0)
+
+		if open := s.tasksOf(taskkind.TaskDroppedMessages); len(open) != tasks || (tasks > 0 && open[0].Count != int64(dropped)) {
+			t.Errorf("after %d dropped messages: %+v", dropped, open)
+		}
+	}
+}
+
+func TestStatusNamesBuyersWhoWereReleasedUnanswered(t *testing.T) {
+	t.Parallel()
+
+	s := newSilentShop(t, 5)
+	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, reason, claimed_at)
+		SELECT id, 'FENCED', $1, $2, $3, 0, reason, now() - age::interval FROM (VALUES
+			('a', 'consumed_without_claim', '23 hours'), ('b', 'message_lost', '1 minute'),
+			('c', 'consumed_without_claim', '25 hours'), ('d', 'rejected', '1 minute')) AS c (id, reason, age)`,
+		s.scope.ActivityID, s.scope.SKUID, s.scope.Version)
+
+	status, err := s.inspector(func(*config.Config) {}).Status(t.Context(), 10)
+	if notices := status.StatusSummary.Notices; err != nil || len(notices) != 1 || !strings.HasPrefix(notices[0].EN, "2 buyers") {
+		t.Errorf("%v, %v", notices, err)
+	}
 }

@@ -24,9 +24,18 @@ func (c Case) Releases() bool {
 	return c.Action.Verb == reservation.VerbRelease || c.Action.Verb == reservation.VerbCompensate
 }
 
-// Repeats reports whether the decision is the early resend of a message that was consumed without a claim.
+// Repeats reports whether the decision is an early resend of a message that was consumed without a claim.
 func (c Case) Repeats() bool {
 	return c.Action.Verb == reservation.VerbResend && c.Action.Cause == CauseConsumed
+}
+
+// EarlyKind is the kind of an early resend.
+func (c Case) EarlyKind() reservation.EarlyKind {
+	if c.Repeats() {
+		return reservation.EarlyConsumed
+	}
+
+	return reservation.EarlyAbsent
 }
 
 // Effects are the script calls of the decision.

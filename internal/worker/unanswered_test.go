@@ -24,7 +24,8 @@ func TestARepeatHidesNoSilence(t *testing.T) {
 	for _, state := range []reservation.MessageState{reservation.MessagePending, reservation.MessageRetrying, reservation.MessageUnknown, reservation.MessageConsumed} {
 		in := reservation.Input{NowMS: 61_001, Policy: reservation.DefaultPolicy(), Messages: reservation.MessageEvidence{State: state}}
 		in.Member.Reservation = reservation.Reservation{
-			Status: reservation.StatusEnqueued, UpdatedAtMS: 1000, LastSentAtMS: 31_000, RepeatedAtMS: 31_000, ExpiresAtMS: 900_000,
+			Status: reservation.StatusEnqueued, UpdatedAtMS: 1000, LastSentAtMS: 31_000, ExpiresAtMS: 900_000,
+			Early: reservation.EarlyResends{Consumed: 1, Since: reservation.EarlyConsumed},
 		}
 
 		if u := UnansweredOf(&in); !u.Silent() || u.Queued || u.Unread || u.SentAtMS != 1000 {
@@ -32,6 +33,7 @@ func TestARepeatHidesNoSilence(t *testing.T) {
 		}
 
 		in.Member.Reservation.LastSentAtMS = 61_000
+		in.Member.Reservation.Early.Since = ""
 
 		if UnansweredOf(&in).Silent() {
 			t.Errorf("with its copy %s, it is silent just after an operator's resend", state)

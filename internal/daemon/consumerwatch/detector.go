@@ -1,6 +1,6 @@
 // Package consumerwatch detects a faulty consumer, which takes messages without answering them, while a resend can still help.
 //
-// It opens and closes release_storm, rejection_storm and all_rejected by the rules in docs/reference/safeguards.md, and releases nothing: the
+// It opens and closes release_storm, dropped_messages, rejection_storm and all_rejected by the rules in docs/reference/safeguards.md, and releases nothing: the
 // compensator's gate enforces the halts. Decisions are stored in PostgreSQL, so a restart loses none.
 //
 // The package uses these terms:
@@ -45,6 +45,7 @@ type Detector struct {
 
 	scans   singleflight.Group // by consumer group: the fencer's batches overlap
 	times   timeCache
+	repeats repeats
 	mu      sync.Mutex
 	checked map[int]checked // by consumer group
 }
@@ -129,7 +130,7 @@ func (d *Detector) Review(ctx context.Context, seen earlyrecovery.Seen) error {
 		}
 	}
 
-	return errors.Join(append(errs, d.reviewRejections(ctx, evaluation))...)
+	return errors.Join(append(errs, d.reviewDropped(ctx, evaluation, seen, groups), d.reviewRejections(ctx, evaluation))...)
 }
 
 // evaluate reads the detector's unresolved tasks. Call it before reading the operators' decisions: a halt that is lifted

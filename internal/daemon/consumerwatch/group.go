@@ -19,8 +19,9 @@ type group struct {
 	unanswered buckets
 	halts      map[reservation.Scope]pgstore.Task
 
-	silent buckets // the silent reservations that no operator has decided; set by haltIfSilent
-	census census
+	silent  buckets         // the silent reservations that no operator has decided; set by haltIfSilent
+	halting map[string]bool // the activities for which haltIfSilent has opened a halt
+	census  census
 
 	// Set by readReleases.
 	activities []string
@@ -43,7 +44,7 @@ type activity struct {
 // newGroup starts a check. It picks the consumer group's halts from the open tasks.
 func (d *Detector) newGroup(index int, tasks []pgstore.Task) *group {
 	g := &group{
-		Detector: d, index: index, limit: limit{d.Limit()}, unanswered: buckets{}, halts: map[reservation.Scope]pgstore.Task{},
+		Detector: d, index: index, limit: limit{d.Limit()}, unanswered: buckets{}, halts: map[reservation.Scope]pgstore.Task{}, halting: map[string]bool{},
 		scopes: map[string][]reservation.Scope{}, stock: map[reservation.Scope]redisstore.Snapshot{}, unreachable: map[reservation.Scope]error{},
 	}
 

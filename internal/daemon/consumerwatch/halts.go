@@ -104,6 +104,8 @@ func (g *group) halt(ctx context.Context, scopes []reservation.Scope, waiting bu
 	var reports []reservation.TaskReport
 	var errs []error
 	for _, id := range slices.Sorted(maps.Keys(byActivity)) {
+		g.halting[id] = true
+
 		recurrence, err := activity{g, id}.recurrence(ctx, g.silent.of(id))
 		errs = append(errs, err)
 		for _, r := range haltReports(byActivity[id], waiting) {

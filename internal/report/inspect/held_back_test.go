@@ -57,7 +57,7 @@ func TestWhichTasksHoldABuyer(t *testing.T) {
 	}
 	const enqueued, none = reservation.StatusEnqueued, reservation.OrderNone
 	silent, overdue := buyer(enqueued, none, reservation.MessageConsumed, false), buyer(enqueued, none, reservation.MessageConsumed, true)
-	silent.Input.Member.Reservation.LastSentAtMS = silent.Input.NowMS - 60_000 // it has had its early resend
+	silent.Input.Member.Reservation.Early.Consumed = silent.Input.Policy.MaxResends // it has had its early resends
 	refused, unsent := buyer(enqueued, reservation.OrderRejected, "", true), buyer(reservation.StatusSendUnknown, none, "", false)
 	served := buyer(reservation.StatusOrderCreated, reservation.OrderExists, "", false)
 	approved, contradicted, cancelled := overdue, served, served

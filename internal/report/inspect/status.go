@@ -133,6 +133,9 @@ func (i *Inspector) readPostgres(ctx context.Context, f *facts, s *Status) (err 
 		return err
 	}
 	f.Scopes, s.Scopes = live, pgstore.ScopesOf(live)
+	if err := f.readUnanswered(ctx); err != nil {
+		s.Incomplete = append(s.Incomplete, err.Error())
+	}
 	s.Mode, s.Lease, s.Jobs, s.Tasks = i.Stores.Mode.Now(ctx), f.lease, f.jobs, f.tasks
 	s.Halts, s.ReturnHalts = ofKinds(f.tasks, taskkind.Where(taskkind.Traits.HoldsReleases)...), ofKinds(f.tasks, reservation.TaskReturnStorm)
 	return nil

@@ -101,7 +101,7 @@ func (f *facts) summary() StatusSummary {
 	h.PostgresDown = f.postgresDown
 	h.Unchecked = append(f.uncheckedTroubles(), uncheckedGroups...)
 	h.Consumers = f.consumers(sales)
-	h.Notices = f.unsoldNotices()
+	h.Notices = append(f.unansweredNotices(), f.unsoldNotices()...)
 	f.addNextSale(&h)
 	f.addLeftovers(&h)
 	f.addRoundNotices(&h)
@@ -348,6 +348,7 @@ type facts struct {
 	withoutUnit    []pgstore.SaleImpact       // active orders for which Redis holds no unit
 	awaitingUnit   map[reservation.Scope]bool // the buckets in which such an order is recorded as waiting
 	coveredWaits   []pgstore.UnitWait
+	unanswered     []pgstore.ActivityCount // released buyers; only `status` reads them
 
 	upcoming     []readiness.Report // the earliest first, and without the services
 	nextSale     *readiness.Report

@@ -3,6 +3,9 @@ package taskkind
 // TaskAllRejected is the kind of task for an activity whose consumer rejects every buyer, or every buyer of a SKU.
 const TaskAllRejected = "all_rejected"
 
+// TaskDroppedMessages is the kind of task for an activity in which many consumed messages had to be resent.
+const TaskDroppedMessages = "dropped_messages"
+
 // TaskGatewayUnhealthy is the kind of task for a lasting problem in the reports of the gateway service.
 const TaskGatewayUnhealthy = "gateway_unhealthy"
 
@@ -46,6 +49,11 @@ var table = []struct {
 	}},
 	{"release_storm/max_release", Traits{Closer: ConsumerWatch, Dismissal: Temporary, Remedy: Declined}},
 	{"release_storm/not_refenced", Traits{Risk: Unguarded, ResolvedPerActivity: true}},
+	{TaskDroppedMessages, Traits{
+		Severity: Error, Risk: BuyersWait, Closer: ConsumerWatch,
+		DelaysNobody: true, AllowsRecount: true,
+		Compares: "first-look: the reservations whose consumed message had to be resent with fencer.max_release",
+	}},
 	{"rejection_storm", Traits{
 		Severity: Error, Risk: BuyersWait, Closer: Operator,
 		DelaysNobody: true, AllowsRecount: true,

@@ -29,6 +29,23 @@ func (s *Store) SilentReleases(ctx context.Context, scopes []reservation.Scope, 
 		activityIDs, window, worker.CauseConsumed, parts.tags, reservation.TaskReleaseStorm, CauseMaxRelease, limitActor)
 }
 
+// ActivityCount is a number of reservations of one activity.
+type ActivityCount struct {
+	ActivityID string
+	Count      int64
+}
+
+// UnansweredReleases counts the activities' reservations that were released within the period, without an order or a
+// rejection by the shop. The activity with the most comes first.
+func (s *Store) UnansweredReleases(ctx context.Context, activityIDs []string, period time.Duration) ([]ActivityCount, error) {
+	reasons := []string{worker.CauseConsumed, "message_lost", "unsent_absent", "unsent_approved", "dead_letter", "dead_letter_approved"}
+
+	return collect(ctx, s, "count the buyers who were released without an answer", pgx.RowToStructByPos[ActivityCount], `
+		SELECT activity_id, count(*) FROM seckill.reservation_claim
+		WHERE outcome = 'FENCED' AND activity_id = ANY ($1) AND claimed_at > statement_timestamp() - $2::interval AND reason = ANY ($3)
+		GROUP BY 1 ORDER BY 2 DESC, 1`, activityIDs, period, reasons)
+}
+
 // CountSilentReleases counts all fences of an activity's silent reservations by bucket, including approved ones.
 func (s *Store) CountSilentReleases(ctx context.Context, activityID string) (map[reservation.Scope]int, error) {
 	counts := map[reservation.Scope]int{}

@@ -173,14 +173,22 @@ func wasSent(r reservation.Reservation) bool { return !r.Status.Unsent() }
 // expectedOfGateway reports whether the gateway has said that a broker took the message, and that message has
 // not been seen to arrive: the buyer still waits, or the daemon has once found it missing.
 func expectedOfGateway(r reservation.Reservation) bool {
-	if r.Repeated() { // its message was found, so only an earlier send tells whose that was
-		return r.Status == reservation.StatusEnqueued && r.SendCount == 1
-	}
-
-	if r.Status == reservation.StatusEnqueued && (r.SendCount == 0 || r.LastSentAtMS > r.UpdatedAtMS) {
+	switch {
+	case r.Repeated(): // its message was found, and is the gateway's unless the scanner has sent one
+		return r.Status == reservation.StatusEnqueued && r.SendCount == r.Early.Absent+r.Early.Consumed
+	case r.Status == reservation.StatusEnqueued && (!sentByDaemon(r) || resent(r)):
 		return true
+	case r.ResendCount > 0: // the daemon has sent it only at the expiry
+		return r.SendCount <= r.ResendCount
+	default:
+		return r.SendCount == 0 && r.ReleaseReason == "message_lost"
 	}
-	return r.SendCount == 0 && r.ReleaseReason == "message_lost" || r.ResendCount > 0 && r.SendCount <= r.ResendCount
+}
+
+// resent reports whether an ENQUEUED reservation's message was sent again: early, at the expiry, or by an operator.
+// Only the first is always counted.
+func resent(r reservation.Reservation) bool {
+	return r.Early.Absent > 0 || r.LastSentAtMS > r.UpdatedAtMS
 }
 
 // anyGatewayMessageOfActivity looks for the messages of the version's sample, and then for those of the activity's other sales.

@@ -25,15 +25,15 @@
 
 - name: send a lost message early again and again
   file: reservation/early.go
-  find: r.LastSentAtMS <= r.UpdatedAtMS || in.EarlySendBlocked
+  find: made < in.Policy.MaxResends
   replace: "true"
   package: reservation
-  test: TestDecideEarly
+  test: TestWhenEarlyRecoveryActs
 
 - name: let the early resend of a consumed message restart the silent minute
   file: reservation/early.go
-  find: r.LastSentAtMS = 0
-  replace: r.RepeatedAtMS = 0
+  find: r.LastSentAtMS = r.Early.SentBeforeMS
+  replace: r.Early.SentBeforeMS = 0
   package: internal/worker
   test: TestARepeatHidesNoSilence
 

@@ -6,7 +6,7 @@
 //
 //	reservations_test.go  reserve, fence, release and restore, under failovers and lost keys
 //	silence_test.go       halts, resends and approvals for buyers whom the consumer has not answered
-//	early_resend_test.go  the one resend before the expiry, of a lost or a consumed message
+//	early_resend_test.go  the resends before the expiry, of a lost or a consumed message
 //	returns_test.go       the units of cancelled orders, also of those that are paid after all
 //	late_payments_test.go orders that are paid after a close or a roll
 //	recipients_test.go    the units that such orders get from another bucket

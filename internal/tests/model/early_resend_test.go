@@ -16,12 +16,14 @@ func TestEarlyResend(t *testing.T) {
 		"first_look: 10s":                    {model: m{firstLook: afterSettle}},
 		"first_look: 30s":                    {model: m{firstLook: afterUsualWait}},
 		"the hints ignore first_look":        {breaks: "before first_look", model: m{firstLook: afterUsualWait, hintsIgnoreAge: true}},
-		"first_look spares consumed ones":    {breaks: "one fault", model: m{firstLook: afterUsualWait, onlyAbsent: true}},
+		"first_look spares consumed ones":    {breaks: "cost the buyer", model: m{firstLook: afterUsualWait, onlyAbsent: true}},
 		"an absence waits for settle":        {breaks: "after the rush", model: m{waitsForSettle: true}},
 		"a lagging index proves an absence":  {breaks: "needless copy", model: m{trustsIndex: true}},
-		"a consumed message is not resent":   {breaks: "one fault", model: m{onlyAbsent: true}},
+		"a consumed message is not resent":   {breaks: "cost the buyer", model: m{onlyAbsent: true}},
 		"a consumed one is resent at once":   {breaks: "needless copy", model: m{repeatsAtOnce: true}},
-		"only memory knows of the resend":    {breaks: "second early resend", model: m{unrecorded: true}},
+		"only memory knows of the resend":    {breaks: "too many early resends", model: m{unrecorded: true}},
+		"both kinds share one resend":        {breaks: "cost the buyer", model: m{sharesCount: true}},
+		"a rescued buyer is forgotten":       {breaks: "is hidden", model: m{forgetsRescued: true}},
 		"the copy restarts the minute":       {breaks: "is hidden", model: m{restartsMinute: true}},
 		"a queued copy is not silent":        {breaks: "is hidden", model: m{queuedIsHealthy: true}},
 		"the alert adds resends to releases": {breaks: "counted twice", model: m{addsCounts: true}},
@@ -33,7 +35,7 @@ type resendRules struct {
 
 	waitsForSettle, trustsIndex, onlyAbsent, repeatsAtOnce  bool // planted faults
 	unrecorded, restartsMinute, queuedIsHealthy, addsCounts bool
-	hintsIgnoreAge                                          bool
+	hintsIgnoreAge, sharesCount, forgetsRescued             bool
 }
 
 // sendAge is the time since the gateway's send.
@@ -66,11 +68,14 @@ type sentPurchase struct {
 
 	losses, passes int8 // the faults so far
 	resends        int8
-	recorded       bool // the early resend is on record
-	repeated       bool // it was that of a consumed message
+	recorded       [2]int8 // the early resends on record, of an absent and of a consumed message
+	repeated       bool    // one was that of a consumed message
 	needless, late bool
 	premature      bool
 }
+
+// maxEarlyResends stands for fencer.max_resends.
+const maxEarlyResends = 2
 
 func (resendRules) start() sentPurchase { return sentPurchase{} }
 
@@ -84,15 +89,18 @@ func (m resendRules) recoverEarly(p *sentPurchase) {
 	due := (absent && absentDue) || (consumed && consumedDue)
 	oldEnough := p.age >= m.firstLook || m.hintsIgnoreAge
 
-	if !due || !oldEnough || p.claim != unclaimed || p.recorded || p.age == afterExpiry {
+	kind := oneIf(consumed)
+	usedUp := p.recorded[kind] == maxEarlyResends || (m.sharesCount && p.recorded != [2]int8{})
+
+	if !due || !oldEnough || p.claim != unclaimed || usedUp || p.age == afterExpiry {
 		return
 	}
 
 	p.needless = p.newest == copyUnindexed || p.newest == copyInWork
 	p.premature = p.age < m.firstLook
 	p.resends++
-	p.recorded = true
-	p.repeated = consumed
+	p.recorded[kind]++
+	p.repeated = p.repeated || consumed
 	p.newest = copyQueued
 }
 
@@ -115,7 +123,10 @@ func (m resendRules) next(s *steps[sentPurchase]) {
 	}
 
 	s.try("early recovery", "", m.recoverEarly)
-	s.try("the daemon restarts", "", func(p *sentPurchase) { p.recorded = p.recorded && !m.unrecorded })
+
+	if m.unrecorded {
+		s.try("the daemon restarts", "", func(p *sentPurchase) { p.recorded = [2]int8{} })
+	}
 
 	if from.age < afterExpiry {
 		s.try("time passes", "", m.tick)
@@ -137,8 +148,8 @@ func (m resendRules) next(s *steps[sentPurchase]) {
 		s.try("acknowledge first", "", func(p *sentPurchase) { p.newest = copyInWork })
 	}
 
-	// A first fault that comes too close to the expiry is a known limitation.
-	if from.age < afterExpiry || from.resends > 0 {
+	// A fault that comes too close to the expiry is a known limitation.
+	if from.age < afterExpiry || from.recorded[1] == maxEarlyResends {
 		s.try("skip or drop", "", func(p *sentPurchase) {
 			p.newest = copyPassed
 			p.passes++
@@ -161,20 +172,27 @@ func (m resendRules) silent(p sentPurchase) bool {
 	return consumed && overdue
 }
 
+// countsAgainstConsumer reports whether a reservation with an order counts towards a notification.
+func (m resendRules) countsAgainstConsumer(p sentPurchase) bool {
+	return p.repeated && !m.forgetsRescued
+}
+
 func (m resendRules) violation(p sentPurchase) string {
 	switch {
-	case p.resends > 1:
-		return "a second early resend"
+	case p.resends > 2*maxEarlyResends:
+		return "too many early resends"
 	case p.needless:
 		return "a needless copy"
 	case p.premature:
 		return "a resend before first_look"
 	case p.late:
 		return "a lost message is resent only after the rush"
-	case p.claim == claimFenced && p.losses+p.passes == 1:
-		return "one fault costs the buyer the order"
+	case p.claim == claimFenced && p.passes == 1:
+		return "too few faults cost the buyer the order"
 	case p.claim == unclaimed && p.passes > 0 && p.age >= afterAMinute && !m.silent(p):
 		return "a faulty consumer is hidden"
+	case p.claim == claimOrder && p.passes > 0 && !m.countsAgainstConsumer(p):
+		return "a consumer that drops some deliveries is hidden"
 	case p.claim == claimFenced && p.losses == 0 && m.alertCount(p) > 1:
 		return "a dropped message is counted twice"
 	default:

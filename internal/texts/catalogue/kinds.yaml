@@ -76,6 +76,26 @@ release_storm/not_refenced:
     en: How did you verify that old messages can no longer create orders?
     zh: 如何确认旧消息不会再成单？
 
+dropped_messages:
+  title:
+    en: Many messages were consumed without an order, and had to be resent
+    zh: 大量消息被消费后没有生成订单，需要重发
+  means:
+    en: >-
+      The consumer passed these messages without an order or a rejection. A resend has since saved some or all of their buyers. Either the consumer
+      drops some deliveries, for example by swallowing an error, or a broker crash made it skip them. Nothing is halted.
+    zh: 消费者越过了这些消息，既没有生成订单，也没有拒单。重发已挽回其中部分或全部用户。原因可能是消费者丢弃了部分消息（例如吞掉了异常），也可能是 Broker 崩溃导致它跳过了这些消息。释放未熔断。
+  steps:
+    - en: Check whether a broker has crashed or restarted at that time. If not, look in the consumer's log for errors that it acknowledges, and fix it or roll it back.
+      zh: 确认当时是否有 Broker 崩溃或重启。如果没有，请在消费者日志中查找出错后仍确认了消息的情况，并修复或回滚。
+    - en: >-
+        The task closes automatically one `fencer.max_release.window` after the last such wave. To close it now, run
+        `reconciler task resolve {task} --reason "what you found"`.
+      zh: 最后一批此类消息之后再过一个 `fencer.max_release.window`，任务会自动关闭。如需立即关闭，执行 `reconciler task resolve {task} --reason "排查结论"`。
+  wait:
+    en: Nothing is oversold. But these buyers wait 30 seconds or more, and one whose resends are all dropped loses the purchase.
+    zh: 不会超卖。但这些用户要多等 30 秒以上；如果每次重发都被丢弃，用户会丢单。
+
 rejection_storm:
   title:
     en: The consumer is rejecting most buyers in an activity

@@ -1574,6 +1574,10 @@ unsold.more:
   en: Other activities have {n} such units. Their console pages have the details.
   one: Another activity has 1 such unit. Its console page has the details.
   zh: 其他活动还有 {n} 件此类库存，详见控制台中各活动的页面。
+status.unanswered:
+  en: '{n} buyers of activity {activity} were released in the last 24 hours without an answer from the shop. For the reasons, run `reconciler report sale --activity {activity}`.'
+  one: 1 buyer of activity {activity} was released in the last 24 hours without an answer from the shop. For the reason, run `reconciler report sale --activity {activity}`.
+  zh: 过去 24 小时内，活动 {activity} 有 {n} 名用户未得到商城的任何答复就被释放。原因见 `reconciler report sale --activity {activity}`。
 status.leftover:
   en: '{name} was rolled, and has {units} units of cancelled or deleted orders that nobody can buy there.'
   zh: '{name} 已切换到新版本，其中还留有 {units} 件已取消或已删除订单的库存，无人能够购买。'
