@@ -12,7 +12,7 @@ import javax.sql.DataSource;
  * seckill.order_evidence. Share one instance among all activities, because it holds the limits on queries.
  */
 public final class JdbcOrderSource implements OrderSource {
-    /** With the registry's, fewer than a default pool has, so that a crowd leaves connections to the consumer. */
+    /** With the other queries, fewer than a default pool has, so that a crowd leaves connections to the consumer. */
     private static final int MAX_QUERIES = 4;
     private static final String EXPIRED_QUERY =
             "SELECT 1 FROM seckill.sku_versions(?, ?) WHERE version = ? AND retention_until <= now()";
@@ -20,11 +20,13 @@ public final class JdbcOrderSource implements OrderSource {
     private final JdbcOrders orders = new JdbcOrders();
     private final BoundedQueries queries;
     private final Registry registry;
+    private final OrderChecks checks;
 
     /** Connects at the first lookup. Queries run on threads of their own, so the source must lead to the primary. */
     public JdbcOrderSource(DataSource database) {
         this.queries = new BoundedQueries(database, MAX_QUERIES);
         this.registry = new JdbcRegistry(database, orders);
+        this.checks = new OrderChecks(database);
     }
 
     @Override
@@ -38,6 +40,11 @@ public final class JdbcOrderSource implements OrderSource {
             }
             throw e;
         }
+    }
+
+    @Override
+    public String check(String reservationId, String shown) {
+        return checks.check(reservationId, shown);
     }
 
     @Override

@@ -13,6 +13,14 @@ public interface OrderSource {
     /** Maps each decided reservation to ORDER_CREATED, ORDER_CANCELLED or RELEASING, and omits the others. */
     Map<String, String> outcomes(List<String> reservationIds) throws Redis.Failure;
 
+    /**
+     * Returns the code for a reservation of which Redis shows this one. Redis learns late of an order or a
+     * cancellation, and never of an order that PostgreSQL has lost. It neither fails nor waits long.
+     */
+    default String check(String reservationId, String shown) {
+        return shown;
+    }
+
     /** Whether the sale's retention is known to have passed. In Redis, expired keys look like lost ones. */
     default boolean expired(Sale sale) throws Redis.Failure {
         return false;

@@ -21,6 +21,7 @@ public final class Purchases {
     /** What a version that has just been rolled may answer. */
     private static final Set<String> REFUSALS = Set.of("USER_ALREADY_RESERVED", "ORDER_CANCELLED",
             "ACTIVITY_NOT_STARTED", "ACTIVITY_ENDED", "ACTIVITY_NOT_ACTIVE", "VERSION_MISMATCH");
+    private static final Set<String> ORDERS = Set.of("ORDER_CREATED", "ORDER_CANCELLED");
 
     private final Redis redis;
     private final Catalog catalog;
@@ -68,7 +69,16 @@ public final class Purchases {
         if (retry && (outcome.answer().staleSoldOut() || REFUSALS.contains(outcome.answer().code()))) {
             catalog.requireCurrent(listing);
         }
+        if (ORDERS.contains(outcome.answer().code())) {
+            return new Outcome(checked(outcome.answer()), false);
+        }
         return outcome;
+    }
+
+    /** Whatever is said about an order comes from the order view. */
+    private Answer checked(Answer shown) {
+        String code = orders.check(shown.reservationId(), shown.code());
+        return code.equals(shown.code()) ? shown : new Answer(code, shown.reservationId());
     }
 
     /**
@@ -131,7 +141,7 @@ public final class Purchases {
         Finding onSale = search.read(listing.onSale(), !listing.expired());
         listing.earlier().forEach(sale -> search.read(sale, false));
         if (search.best().atLeast(Rank.QUEUED)) {
-            return search.best().require();
+            return checked(search.best().require());
         }
         leaveToDeadEnds(listing, onSale, request);
         if (needsOrders(search)) {
@@ -140,7 +150,8 @@ public final class Purchases {
         if (search.best().rank() == Rank.BUCKET_MISSING && orders.expired(listing.onSale())) {
             search.findings().set(0, Finding.of(Finding.NOT_FOUND, false));
         }
-        return confirmed(search.best(), listing, request);
+        Answer answer = confirmed(search.best(), listing, request);
+        return answer.code().equals("RELEASED") ? checked(answer) : answer;
     }
 
     private Answer confirmed(Finding best, Listing listing, Request request) throws Redis.Failure {
