@@ -36,6 +36,8 @@ type app struct {
 	firstClick  *app   // of a second click
 	secondClick *app   // of a first click
 	followedID  string // the reservation that the second click was told of
+
+	left bool // see [Crowd.Leave]
 }
 
 func newApp(r client.Request) *app {

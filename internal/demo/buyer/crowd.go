@@ -95,7 +95,9 @@ func (c *Crowd) Visit(ctx context.Context, shop Shop) {
 
 // nextToReload picks the newest holder of a unit every third time. Otherwise the holders take turns.
 func (c *Crowd) nextToReload() *app {
-	holders := c.where(func(a *app) bool { return a.click.Last().Accepted() && a.firstClick == nil && a.secondClick == nil })
+	holders := c.where(func(a *app) bool {
+		return a.click.Last().Accepted() && a.firstClick == nil && a.secondClick == nil && !a.left
+	})
 	if len(holders) == 0 {
 		return nil
 	}
@@ -106,6 +108,16 @@ func (c *Crowd) nextToReload() *app {
 	}
 
 	return holders[(c.reloads-c.reloads/3-1)%len(holders)]
+}
+
+// Leave makes the buyers so far reload no more.
+func (c *Crowd) Leave() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	for _, a := range c.apps {
+		a.left = true
+	}
 }
 
 // GiveUp stops the apps that are still asking. It must not run concurrently with [Apps.Continue].

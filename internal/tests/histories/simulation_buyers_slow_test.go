@@ -17,6 +17,7 @@ type arrivals struct {
 	turnedAway     bool          // the last one found the sale not selling
 	disturbedUntil time.Time
 	endedByHand    bool
+	expired        bool // the sale was past its retention a second ago
 }
 
 // afterChange is how long earlier buyers keep reloading after the sale has stopped, reopened or changed its version.
@@ -45,6 +46,11 @@ func (d *simulation) pastRetention() bool { return d.level != "" && d.last.endsA
 
 // serveApps is one second of the buyers who have arrived earlier.
 func (d *simulation) serveApps() {
+	if d.expired && !d.pastRetention() { // a click holds one unit only within its retention, and the next round has begun
+		d.front.apps.Leave()
+	}
+	d.expired = d.pastRetention()
+
 	if d.pastRetention() && d.played[0].option("maker") != "" { // the registry may never have heard of the own tool's sale
 		for _, click := range d.front.apps.Waiting() {
 			d.excuse(click.RequestID, answercheck.NotDue, answercheck.Busy, answercheck.Queued)
