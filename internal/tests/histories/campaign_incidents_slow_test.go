@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/demo/shop"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -146,7 +147,8 @@ func (c *campaign) skipMany(s step) {
 	c.resendAfterNotification(s)
 }
 
-// skipOnce has the consumer pass over one copy of each message, as after a broker's crash. Nobody may need an operator.
+// skipOnce has the consumer pass over one copy of each message, as after a broker's crash. Nobody may need an operator,
+// but one must hear of it, because a faulty consumer looks the same.
 func (c *campaign) skipOnce(s step) {
 	c.awaitAnswers()
 	c.judgeQuiet()
@@ -155,9 +157,9 @@ func (c *campaign) skipOnce(s step) {
 		c.deliverWith(shop.Dropped, r)
 	}
 
-	c.pass(2 * time.Minute)
+	c.awaitNotification(2*time.Minute, "warn", "broker has crashed")
 	c.awaitAnswers()
-	c.judgeQuiet()
+	c.awaitRecovery(taskkind.TaskDroppedMessages)
 }
 
 // resendAfterNotification expects a notification about the activity's halts, and follows its advice.

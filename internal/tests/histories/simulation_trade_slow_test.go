@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // trade is what the shop does all day, whatever else happens.
@@ -109,10 +110,14 @@ func (d *simulation) backlog() []*purchase {
 	return slices.DeleteFunc(slices.Clone(d.purchases), func(r *purchase) bool { return !r.queued() || d.ordering[r] })
 }
 
-// mishandle has the consumer acknowledge a message without a claim. It does the same with the next copy.
+// mishandle has the consumer acknowledge a message without a claim. It does the same with each early resend.
 func (d *simulation) mishandle(r *purchase, fault shop.Fault) {
 	d.deliverWith(fault, r)
 	d.mishandled[r] = fault
+}
+
+func (d *simulation) resentEarly(r *purchase) bool {
+	return d.redis.HGet(d.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "reconciler/early_since").Val() != ""
 }
 
 func (d *simulation) deliverWith(fault shop.Fault, r *purchase) {
@@ -120,12 +125,13 @@ func (d *simulation) deliverWith(fault shop.Fault, r *purchase) {
 }
 
 func (d *simulation) consume(r *purchase) {
-	if fault, again := d.mishandled[r]; again {
-		delete(d.mishandled, r)
+	if fault, again := d.mishandled[r]; again && d.resentEarly(r) {
 		d.deliverWith(fault, r)
 
 		return
 	}
+
+	delete(d.mishandled, r)
 
 	d.consumed++
 	switch declined := d.consumed%10 < d.sale.number("declines") && !d.closing; {
