@@ -338,3 +338,19 @@ func TestStatusSaysWhatItCouldNotSearchAndWhatAwaitsItsFirstFencing(t *testing.T
 		t.Errorf("%v, %v; want the failed search", err, status.Incomplete)
 	}
 }
+
+func TestStatusNamesBuyersWhoWereReleasedUnanswered(t *testing.T) {
+	t.Parallel()
+
+	s := newSilentShop(t, 5)
+	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, reason, claimed_at)
+		SELECT id, 'FENCED', $1, $2, $3, 0, reason, now() - age::interval FROM (VALUES
+			('a', 'consumed_without_claim', '23 hours'), ('b', 'message_lost', '1 minute'),
+			('c', 'consumed_without_claim', '25 hours'), ('d', 'rejected', '1 minute')) AS c (id, reason, age)`,
+		s.scope.ActivityID, s.scope.SKUID, s.scope.Version)
+
+	status, err := s.inspector(func(*config.Config) {}).Status(t.Context(), 10)
+	if notices := status.StatusSummary.Notices; err != nil || len(notices) != 1 || !strings.HasPrefix(notices[0].EN, "2 buyers") {
+		t.Errorf("%v, %v", notices, err)
+	}
+}

@@ -1,11 +1,9 @@
 package daemon_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
@@ -134,21 +132,5 @@ func TestRescuedBuyersCountAgainstTheConsumer(t *testing.T) {
 		if open := s.tasksOf(taskkind.TaskDroppedMessages); len(open) != tasks || (tasks > 0 && open[0].Count != int64(dropped)) {
 			t.Errorf("after %d dropped messages: %+v", dropped, open)
 		}
-	}
-}
-
-func TestStatusNamesBuyersWhoWereReleasedUnanswered(t *testing.T) {
-	t.Parallel()
-
-	s := newSilentShop(t, 5)
-	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, reason, claimed_at)
-		SELECT id, 'FENCED', $1, $2, $3, 0, reason, now() - age::interval FROM (VALUES
-			('a', 'consumed_without_claim', '23 hours'), ('b', 'message_lost', '1 minute'),
-			('c', 'consumed_without_claim', '25 hours'), ('d', 'rejected', '1 minute')) AS c (id, reason, age)`,
-		s.scope.ActivityID, s.scope.SKUID, s.scope.Version)
-
-	status, err := s.inspector(func(*config.Config) {}).Status(t.Context(), 10)
-	if notices := status.StatusSummary.Notices; err != nil || len(notices) != 1 || !strings.HasPrefix(notices[0].EN, "2 buyers") {
-		t.Errorf("%v, %v", notices, err)
 	}
 }
