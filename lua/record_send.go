@@ -30,6 +30,7 @@ const (
 	SendFirst         SendKind = "send"     // before a send: send_count + 1, last_sent_at_ms
 	SendEarlyAbsent   SendKind = "absent"   // as SendFirst, and counts an early resend of a lost message
 	SendEarlyConsumed SendKind = "consumed" // as SendFirst, and counts an early resend of a consumed message
+	SendEarlyPassed   SendKind = "passed"   // as SendFirst, and counts the early resend of a message that was passed behind a proxy
 	SendEarlyRetry    SendKind = "retry"    // instead of an early resend that no broker took: only last_sent_at_ms
 	SendAgain         SendKind = "resend"   // before a resend of a lost message: resend_count + 1, last_sent_at_ms
 	SendStored        SendKind = "stored"   // after it: mq_position

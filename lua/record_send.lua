@@ -3,14 +3,14 @@
 -- position afterwards. A message counts as absent only once `settle` has passed
 -- since last_sent_at_ms.
 --
--- An early resend of an absent or consumed message also counts in
--- reconciler/early_absent or early_consumed. Until another send follows,
--- early_since has its kind, of which consumed outranks absent, and sent_before_ms
+-- An early resend of an absent, consumed or passed message also counts in
+-- reconciler/early_absent, early_consumed or early_passed. Until another send follows,
+-- early_since has its kind, of which consumed outranks the others, and sent_before_ms
 -- has the earlier last_sent_at_ms. A retry stands in for an early resend that no
 -- broker took, and counts nowhere.
 --
 -- KEYS  1 reservation
--- ARGV  1 reservation_id  2 expected status  3 send, absent, consumed, retry, resend or stored
+-- ARGV  1 reservation_id  2 expected status  3 send, absent, consumed, passed, retry, resend or stored
 --       4 mq_position (stored only; '' before)  5 now_ms (0: Redis TIME)
 -- reply {code, send_count, resend_count}; a count that is not there is ''
 --   0 RECORDED  2 NOT_FOUND  3 STATUS_CHANGED  4 ID_CONFLICT
@@ -33,7 +33,7 @@ end
 if #KEYS ~= 1 or #ARGV ~= 5 then return wrong('ARGV') end
 local rid, expected, kind, position, now = ARGV[1], ARGV[2], ARGV[3], ARGV[4], num(ARGV[5])
 if rid == '' then return wrong('ARGV[1]') end
-local early = kind == 'absent' or kind == 'consumed'
+local early = kind == 'absent' or kind == 'consumed' or kind == 'passed'
 if not early and kind ~= 'send' and kind ~= 'retry' and kind ~= 'resend' and kind ~= 'stored' then return wrong('ARGV[3]') end
 if (kind == 'stored') ~= (position ~= '') then return wrong('ARGV[4]') end
 if not now then return wrong('ARGV[5]') end

@@ -348,6 +348,9 @@ func TestRecordSend(t *testing.T) {
 		{"then one of a consumed message", resentEarly("absent"), run(lua.SendEarlyConsumed, enqueued, ""), answer(0, 2, 0), func(w *world, d dump) {
 			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "send_count", "2", "reconciler/early_consumed", "1", "reconciler/early_since", "consumed")
 		}},
+		{"then one of a passed message", resentEarly("absent"), run(lua.SendEarlyPassed, enqueued, ""), answer(0, 2, 0), func(w *world, d dump) {
+			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "send_count", "2", "reconciler/early_passed", "1", "reconciler/early_since", "passed")
+		}},
 		{"a lost copy leaves it consumed", resentEarly("consumed"), run(lua.SendEarlyAbsent, enqueued, ""), answer(0, 2, 0), func(w *world, d dump) {
 			d.set(w, resvKey, "last_sent_at_ms", itoa(w.base), "send_count", "2", "reconciler/early_absent", "1")
 		}},

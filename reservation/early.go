@@ -51,6 +51,9 @@ func PlanEarly(in Input, delay EarlyDelay) (a Action, atMS int64, ok bool) {
 	case in.Messages.Deleted(): // the consumer may have read it before the broker deleted it, so there is no hurry
 		a = in.resend(in.Messages.Cause)
 		atMS, ok = in.EarlyResendMS(EarlyAbsent, in.Policy.WalkDelay())
+	case in.Messages.Cause == CausePassed:
+		a = in.act(10, VerbResend, nil, CausePassed)
+		atMS, ok = in.EarlyResendMS(EarlyPassed, in.Policy.WalkDelay())
 	case in.Messages.State == MessageConsumed:
 		// A consumer skips what lands on the offsets that a crashed broker reuses. But it may also have acknowledged
 		// the message before it orders, so this gets the walk's time too. Row 14 counts the release, if one follows.
@@ -93,12 +96,17 @@ type EarlyKind string
 const (
 	EarlyAbsent   EarlyKind = "absent"   // no broker has the message
 	EarlyConsumed EarlyKind = "consumed" // the consumer has passed it without a claim
+	EarlyPassed   EarlyKind = "passed"   // the same behind a proxy, where it may also be waiting for a retry
 )
+
+// CausePassed is that of UNKNOWN evidence behind a proxy, if a pulling group has passed the message and has answered a
+// later reservation of its SKU. It permits one early resend, and says nothing against the consumer.
+const CausePassed = "message_passed"
 
 // EarlyResends is what a reservation records of its early resends. Each is recorded before it is made, so neither a
 // crash nor a restart leads to more.
 type EarlyResends struct {
-	Absent, Consumed int64
+	Absent, Consumed, Passed int64
 	// Since is empty unless the last send was an early resend. It is [EarlyConsumed] if any since the last other send was.
 	Since EarlyKind
 	// SentBeforeMS is [Reservation].LastSentAtMS as of that other send.
@@ -107,11 +115,14 @@ type EarlyResends struct {
 
 // Of is the number of early resends of a kind.
 func (e EarlyResends) Of(kind EarlyKind) int64 {
-	if kind == EarlyConsumed {
+	switch kind {
+	case EarlyConsumed:
 		return e.Consumed
+	case EarlyPassed:
+		return e.Passed
+	default:
+		return e.Absent
 	}
-
-	return e.Absent
 }
 
 // maxDoublings keeps a wait from overflowing. Even a millisecond has then grown to hours.
@@ -132,9 +143,14 @@ func (in Input) EarlyResendMS(kind EarlyKind, delay EarlyDelay) (atMS int64, ok 
 		dueMS = max(r.AwaitedSinceMS()+delay.age.Milliseconds(), r.LastAttemptMS()+delay.settle.Milliseconds())
 	}
 
+	limit := in.Policy.MaxResends
+	if kind == EarlyPassed {
+		limit = 1
+	}
+
 	sendable := in.Refusals < in.Policy.MaxRefusals && in.unbuildable() == nil
 
-	return in.beforeExpiry(dueMS, r.Status == StatusEnqueued && in.Policy.ResendsEarly() && made < in.Policy.MaxResends && sendable)
+	return in.beforeExpiry(dueMS, r.Status == StatusEnqueued && in.Policy.ResendsEarly() && made < limit && sendable)
 }
 
 // RetriesEarly reports whether the next early resend only stands in for the last, which no broker took.

@@ -27,6 +27,7 @@ const (
 	RecordSend          SendRecord = "send"     // before a send
 	RecordEarlyAbsent   SendRecord = "absent"   // before an early resend of a lost message
 	RecordEarlyConsumed SendRecord = "consumed" // before an early resend of a consumed message
+	RecordEarlyPassed   SendRecord = "passed"   // before the early resend of a message that was passed behind a proxy
 	RecordEarlyRetry    SendRecord = "retry"    // before an early resend that stands in for one which no broker took
 	RecordResend        SendRecord = "resend"   // one resend of a lost message more
 	RecordStored        SendRecord = "stored"   // the position that the broker acknowledged

@@ -60,6 +60,7 @@ const (
 
 	earlyAbsentField   = notePrefix + "early_absent"
 	earlyConsumedField = notePrefix + "early_consumed"
+	earlyPassedField   = notePrefix + "early_passed"
 	earlySinceField    = notePrefix + "early_since"
 	sentBeforeField    = notePrefix + "sent_before_ms"
 	// repeatedAtField is how release 0.11.0 noted its one early resend of a consumed message.
@@ -121,7 +122,7 @@ func readNumbers(r *Reservation, fields map[string]string) (malformed *Malformed
 	r.ResendCount = number("resend_count")
 	r.LastSentAtMS = number("last_sent_at_ms")
 	r.Early = EarlyResends{
-		Absent: number(earlyAbsentField), Consumed: number(earlyConsumedField),
+		Absent: number(earlyAbsentField), Consumed: number(earlyConsumedField), Passed: number(earlyPassedField),
 		Since: EarlyKind(fields[earlySinceField]), SentBeforeMS: number(sentBeforeField),
 	}
 	if repeatedAtMS := number(repeatedAtField); repeatedAtMS > 0 && repeatedAtMS == r.LastSentAtMS {

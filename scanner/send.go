@@ -180,6 +180,8 @@ func earlyRecord(c worker.Case) reservation.SendRecord {
 		return reservation.RecordEarlyRetry
 	case c.Repeats():
 		return reservation.RecordEarlyConsumed
+	case c.EarlyKind() == reservation.EarlyPassed:
+		return reservation.RecordEarlyPassed
 	default:
 		return reservation.RecordEarlyAbsent
 	}

@@ -132,7 +132,8 @@ func (a actor) act(ctx context.Context, cases []worker.Case, tally *worker.Tally
 
 	_, cases = worker.Split(cases, func(c *worker.Case) bool { return held[c.Input.Member.Scope] })
 	for i := range cases {
-		if c := &cases[i]; !c.Repeats() || isFirstRepeat(c) { // the alert about consumed messages counts buyers
+		// The alert about consumed messages counts buyers. A passed message may only be waiting for its retry.
+		if c := &cases[i]; (!c.Repeats() || isFirstRepeat(c)) && c.Action.Cause != reservation.CausePassed {
 			tally.Decided(c.Member(), c.Action, false)
 		}
 	}

@@ -23,6 +23,8 @@ type Walk struct {
 	Consumers Consumers // nil: every message is searched for
 	Settler   Settler
 	Sender    Sender
+	// NewestAnswered tells when the newest answered reservation of each recently active bucket was made, in Redis's time.
+	NewestAnswered func(ctx context.Context) (map[reservation.Scope]int64, error)
 
 	groups   groupWatch
 	buyers   map[reservation.Ref]buyer // those without an answer
@@ -77,6 +79,7 @@ type round struct {
 	done     *worker.Tally // the actions; it is separate, so that a failed one does not make the round incomplete
 
 	groupsRead bool
+	witnesses  map[sku]int64 // see [round.passed]; nil until it is needed
 }
 
 func (w *Walk) walk(ctx context.Context, in worker.Workable, tally *worker.Tally) *round {
@@ -134,16 +137,18 @@ func (r *round) handle(ctx context.Context, pages []reservation.Page, tally *wor
 	unanswered, others := worker.Split(inputs, func(in *reservation.Input) bool { return in.Orders.State == reservation.OrderNone })
 	r.submit(ctx, others)
 
-	var sought []reservation.Input
+	var sought, passed []reservation.Input
 
 	for i := range unanswered {
 		if b, explained := r.explain(ctx, &unanswered[i]); explained {
 			r.note(&unanswered[i], b)
+			passed = append(passed, r.passed(ctx, unanswered[i], b)...)
 		} else {
 			sought = append(sought, unanswered[i])
 		}
 	}
 
+	r.submit(ctx, passed)
 	r.actor.search(ctx, sought)
 	r.actor.readOrders(ctx, sought, tally)
 

@@ -3,11 +3,15 @@
 package consumer_test
 
 import (
+	"errors"
 	"os/exec"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/client"
+	"github.com/seckill/reconciler/internal/demo/buyer"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
@@ -153,4 +157,59 @@ func (s *shop) shareWithRelease(commit string) {
 
 	old.terminate()
 	s.awaitOutcomes(s.sendToBoth())
+}
+
+// All programs know only the proxy, from the adoption on. One buyer's message is lost, and the group skips another's.
+func TestMatrixTheDaemonResendsThroughAProxy(t *testing.T) {
+	stack := stacktest.PartlyOwn(t, devstack.Options{Brokers: 1, Proxy: true, RocketMQVersion: "5.5.0"})
+	s := openShop(t, stack)
+	s.set("ROCKETMQ_NAME_SERVERS="+stack.Proxy().Addr(), "ROCKETMQ_NAMESPACE=rmq-1")
+	s.succeeds(s.command(nil, "adopt", "apply", ".", "--postgres", s.adminURL)) // The group has had no member yet.
+	s.succeeds(s.command(nil, "scope", "create", "--activity", "1", "--sku", "1", "--version", "1", "--total", "50", "--buckets", "1", "--starts", "now", "--ends", "+2h"))
+
+	buyThrough := func(settings ...string) func() []string {
+		gateway := buyer.Service{Addr: stacktest.FreeAddr(t), Token: stacktest.GatewayToken}
+		cmd := s.command(settings, "gateway", "--config", s.dir+"/gateway.yaml")
+		cmd.Env = slices.Concat(cmd.Env, stacktest.GatewaySettings(gateway.Addr, "a key"), stacktest.PatientGateway())
+		stacktest.StartGateway(t, cmd)
+
+		return func() (ids []string) {
+			s.buyers++
+			request := client.Request{ActivityID: "1", SKUID: "1", UserID: strconv.Itoa(s.buyers), RequestID: "click-" + strconv.Itoa(s.buyers)}
+
+			stacktest.Await(t, "the gateway answers", func() bool {
+				reply := gateway.Buy(t.Context(), request)
+				ids = []string{reply.ReservationID}
+
+				return reply.Code != client.CodeSystemBusy
+			})
+
+			return ids
+		}
+	}
+
+	elsewhere, _ := stacktest.Topic(t, stack, queues)
+	buy := buyThrough()
+	buyAndLose := buyThrough("ROCKETMQ_TOPIC=" + elsewhere)
+
+	skipped := buy()
+	stacktest.Await(t, "the offsets have passed its message", func() (passed bool) {
+		for queue := range int32(queues) {
+			end, err := s.broker.MaxOffset(t.Context(), s.topic, queue)
+			must(t, errors.Join(err, s.broker.StoreOffset(t.Context(), s.group, s.topic, queue, end)))
+			passed = passed || end > 0
+		}
+
+		return passed
+	})
+
+	s.startReady()
+	stacktest.StartServer(t, s.command([]string{"MODE=act", "ADMIN_LISTEN=" + stacktest.FreeAddr(t)}, "run"))
+	s.awaitOutcomes(buy())
+	s.awaitOutcomes(skipped)
+
+	lost := buyAndLose()
+	lostAt := time.Now()
+	s.awaitOutcomes(lost)
+	t.Logf("the lost message became an order after %s", time.Since(lostAt))
 }

@@ -105,6 +105,7 @@ type delivery struct {
 	body       string
 	isFirst    bool      // no call has failed for this message yet
 	waitsSince time.Time // for a lock
+	cause      error     // of that wait
 }
 
 // newScheduler starts no call once ctx has ended.
@@ -207,7 +208,7 @@ func (s *scheduler) returnOverdue(k *sku, slept time.Duration) {
 
 		overdue := returnsAll || time.Since(d.waitsSince) > maxHold
 		if overdue {
-			s.giveBack(d, errHeldBack)
+			s.giveBack(d, d.cause)
 		}
 
 		return overdue
@@ -286,6 +287,7 @@ func (s *scheduler) startDelivery(k *sku, deliveriesWait bool) bool {
 
 		if timedOut(err) {
 			d.waitsSince = time.Now()
+			d.cause = err
 			k.timedOut = append(k.timedOut, d)
 		} else {
 			s.giveBack(d, err)

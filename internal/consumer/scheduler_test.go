@@ -28,7 +28,7 @@ var retryDelays = func() (delays []time.Duration) {
 }()
 
 const (
-	readAhead = 30_000
+	readAhead = 25_000
 	usualCall = 2 * time.Millisecond
 )
 
@@ -430,8 +430,18 @@ func TestAHealthyBacklogKeepsItsRateAndUsesNoRetry(t *testing.T) {
 		before, holding, commit time.Duration
 		skus                    int
 	}{
-		{0, 2 * ms, 0, 1}, {0, 40 * ms, 0, 1}, {0, 200 * ms, 0, 1}, {0, ms, 40 * ms, 1}, {0, ms, 100 * ms, 1},
-		{100 * ms, ms, 0, 1}, {255 * ms, ms, 0, 1}, {300 * ms, ms, 0, 1}, {600 * ms, ms, 0, 1}, {1500 * ms, ms, 0, 1}, {1500 * ms, ms, 0, 200}, {0, 1500 * ms, 0, 200},
+		{0, 2 * ms, 0, 1},
+		{0, 40 * ms, 0, 1},
+		{0, 200 * ms, 0, 1},
+		{0, ms, 40 * ms, 1},
+		{0, ms, 100 * ms, 1},
+		{100 * ms, ms, 0, 1},
+		{255 * ms, ms, 0, 1},
+		{300 * ms, ms, 0, 1},
+		{600 * ms, ms, 0, 1},
+		{1500 * ms, ms, 0, 1},
+		{1500 * ms, ms, 0, 200},
+		{0, 1500 * ms, 0, 200},
 	} {
 		playModel(t, fmt.Sprint(tt), 8, func(s *modelShop) {
 			const buyers = 1000

@@ -162,7 +162,7 @@ var adviceByState = map[string]string{
 }
 
 func advice(err error) string {
-	if errors.Is(err, errHeldBack) {
+	if errors.Is(err, errHeldBack) || overrunOf(err) > 0 {
 		return "The calls for a SKU are timing out, so its messages are held back. " + lockAdvice
 	}
 

@@ -33,6 +33,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores/sanitycheck"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
 	"github.com/seckill/reconciler/scanner"
 )
 
@@ -179,6 +180,9 @@ func (d *Daemon) wireWorkers() {
 		Worker:    worker(config.Pass{Batch: d.cfg.Fencer.Batch, PassItems: math.MaxInt, PassLimit: earlyRecoveryLimit}),
 		Undecided: registry.Undecided, Paused: d.paused, Settler: d.compensator, Sender: d.dispatch,
 		Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics}, Consumers: d.Evidence,
+		NewestAnswered: func(ctx context.Context) (map[reservation.Scope]int64, error) {
+			return stores.NewestAnswered(ctx, d.Postgres, d.Redis, func(string) bool { return true })
+		},
 	}
 	d.hints = d.newHints()
 	d.refencer = &fencer.Refencer{

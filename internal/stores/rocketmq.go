@@ -113,36 +113,56 @@ func (q registry) NoteProgress(ctx context.Context, topic, group string, progres
 	return q.store.Brokers.NoteGroupProgress(ctx, topic, group, progress)
 }
 
-// NewestClaimed is part of [rocketmq.GroupRegistry]. Only a reservation's hash tells when it was made.
+// NewestClaimed is part of [rocketmq.GroupRegistry].
 func (q registry) NewestClaimed(ctx context.Context, fits func(activityID string) bool) (newestMS int64, _ error) {
 	if q.redis == nil {
 		return 0, errors.New("read the newest reservations: Redis is unavailable")
 	}
-	claims, err := q.store.NewestConsumerClaims(ctx)
-	if err != nil {
-		return 0, err
+
+	newest, err := NewestAnswered(ctx, q.store, q.redis, fits)
+	for _, reservedAtMS := range newest {
+		newestMS = max(newestMS, reservedAtMS)
 	}
+
+	return newestMS, err
+}
+
+// NewestAnswered tells when the newest reservation with a consumer's claim was made, for the buckets of the fitting
+// activities that have recent claims. Only a reservation's hash tells that.
+func NewestAnswered(ctx context.Context, postgres *pgstore.Store, redis *redisstore.Store, fits func(activityID string) bool) (map[reservation.Scope]int64, error) {
+	claims, err := postgres.NewestConsumerClaims(ctx)
+	if err != nil {
+		return nil, err
+	}
+
 	var refs []reservation.Ref
 	var ages []time.Duration
 	for _, c := range claims {
 		if fits(c.Ref.Scope.ActivityID) {
-			refs, ages = append(refs, c.Ref), append(ages, c.Age)
+			refs = append(refs, c.Ref)
+			ages = append(ages, c.Age)
 		}
 	}
+
+	newest := map[reservation.Scope]int64{}
 	clocks := map[reservation.Scope]int64{}
-	for i, m := range q.redis.Members(ctx, refs) {
-		if m.Err != nil || m.Missing || m.Malformed != nil || m.Reservation.ReservedAtMS <= newestMS {
+
+	for i, m := range redis.Members(ctx, refs) {
+		if m.Err != nil || m.Missing || m.Malformed != nil {
 			continue // a node that is down must not hide the reservations of the others
 		}
+
 		if clocks[m.Scope] == 0 {
-			if clocks[m.Scope], err = q.redis.Now(ctx, m.Scope); err != nil {
-				return newestMS, err
+			if clocks[m.Scope], err = redis.Now(ctx, m.Scope); err != nil {
+				return newest, err
 			}
 		}
-		// A restored hash can be younger than its claim.
-		newestMS = max(newestMS, min(m.Reservation.ReservedAtMS, clocks[m.Scope]-ages[i].Milliseconds()))
+
+		reservedAtMS := min(m.Reservation.ReservedAtMS, clocks[m.Scope]-ages[i].Milliseconds()) // A restored hash can be younger than its claim.
+		newest[m.Scope] = max(newest[m.Scope], reservedAtMS)
 	}
-	return newestMS, nil
+
+	return newest, nil
 }
 
 // Forgetting is an operator's request to give up a broker.

@@ -31,11 +31,14 @@ func (c Case) Repeats() bool {
 
 // EarlyKind is the kind of an early resend.
 func (c Case) EarlyKind() reservation.EarlyKind {
-	if c.Repeats() {
+	switch {
+	case c.Repeats():
 		return reservation.EarlyConsumed
+	case c.Action.Cause == reservation.CausePassed:
+		return reservation.EarlyPassed
+	default:
+		return reservation.EarlyAbsent
 	}
-
-	return reservation.EarlyAbsent
 }
 
 // Effects are the script calls of the decision.

@@ -70,6 +70,8 @@ type Group struct {
 	OldestMS int64 `json:"oldest_ms"` // when the oldest message that it has not passed was stored
 	// Opaque says that a passed offset is a delivery and no acknowledgement, as under POP.
 	Opaque bool `json:"-"`
+	// PullsThroughProxy says that its online members pull behind a proxy. A passed message is then finished or being retried.
+	PullsThroughProxy bool `json:"-"`
 	// Awaits reports whether the group has yet to pass an mq_position. known is false if that names none of its queues.
 	Awaits func(position string) (awaits, known bool) `json:"-"`
 

@@ -116,12 +116,12 @@ type ConsumerClaim struct {
 
 // The bounds of [Store.NewestConsumerClaims].
 const (
-	claimsChecked     = 2000 // of each outcome
-	claimsPerActivity = 16
-	mostClaimRefs     = 4096
+	claimsChecked = 2000 // of each outcome
+	claimsPerSKU  = 16
+	maxClaimRefs  = 4096
 )
 
-// NewestConsumerClaims returns the newest ORDER and REJECTED claims of each activity that has recent ones. A claim
+// NewestConsumerClaims returns the newest ORDER and REJECTED claims of each SKU that has recent ones. A claim
 // that does not name its bucket or version is listed once for each live scope that fits.
 func (s *Store) NewestConsumerClaims(ctx context.Context) ([]ConsumerClaim, error) {
 	return collect(ctx, s, "read the newest claims", func(row pgx.CollectableRow) (ConsumerClaim, error) {
@@ -131,7 +131,7 @@ func (s *Store) NewestConsumerClaims(ctx context.Context) ([]ConsumerClaim, erro
 		return c, err
 	}, `WITH recent AS (
 			SELECT reservation_id, activity_id, sku_id, activity_version, bucket_id, claimed_at,
-			       row_number() OVER (PARTITION BY activity_id ORDER BY claimed_at DESC) AS place
+			       row_number() OVER (PARTITION BY activity_id, sku_id ORDER BY claimed_at DESC) AS place
 			FROM ((SELECT reservation_id, activity_id, sku_id, activity_version, bucket_id, claimed_at
 			       FROM seckill.reservation_claim WHERE outcome = 'ORDER' ORDER BY claimed_at DESC LIMIT $1)
 			      UNION ALL
@@ -143,5 +143,5 @@ func (s *Store) NewestConsumerClaims(ctx context.Context) ([]ConsumerClaim, erro
 		  ON (s.activity_id, s.sku_id, s.activity_version, s.bucket_id) = (coalesce(c.activity_id, s.activity_id), coalesce(c.sku_id, s.sku_id),
 		      coalesce(c.activity_version, s.activity_version), coalesce(c.bucket_id, s.bucket_id))
 		WHERE c.place <= $2
-		ORDER BY c.place, c.claimed_at BETWEEN s.starts_at AND s.ends_at DESC, c.claimed_at DESC LIMIT $3`, claimsChecked, claimsPerActivity, mostClaimRefs)
+		ORDER BY c.place, c.claimed_at BETWEEN s.starts_at AND s.ends_at DESC, c.claimed_at DESC LIMIT $3`, claimsChecked, claimsPerSKU, maxClaimRefs)
 }

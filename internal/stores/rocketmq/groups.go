@@ -156,6 +156,7 @@ func (r *groupReading) readBroker(ctx context.Context, peer *remoting.Peer, brok
 	defer r.mu.Unlock()
 	r.Proxied = r.Proxied || proxied
 	r.Online = max(r.Online, online.Members())
+	r.PullsThroughProxy = r.PullsThroughProxy || r.pullsThroughProxy(online)
 	r.unlisted = r.unlisted || onlineErr != nil
 	r.Opaque = r.Opaque || r.Proxied || pop != ""
 	if r.known = r.known || r.Passed > 0 || r.Online > 0 || proxied; !r.known { // 4.9 has the offset 0 for any group
@@ -163,6 +164,13 @@ func (r *groupReading) readBroker(ctx context.Context, peer *remoting.Peer, brok
 		r.known = err != nil || groups[r.Name]
 	}
 	return nil
+}
+
+// pullsThroughProxy goes by the retry topic, to which only classic consumers subscribe.
+func (r *groupReading) pullsThroughProxy(online remoting.ConsumerConnections) bool {
+	_, retries := online.Subscriptions[r.cfg.retryTopic()]
+
+	return r.Proxied && retries && online.ConsumeType != "CONSUME_POP"
 }
 
 func (r *groupReading) readQueue(ctx context.Context, peer *remoting.Peer, key queueKey) error {

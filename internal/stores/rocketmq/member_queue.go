@@ -21,9 +21,9 @@ const (
 	// pullPause follows a pull that has brought nothing, or has found no room.
 	pullPause = 20 * time.Millisecond
 
-	// maxHeldBytes lets a member read about 30,000 usual messages ahead, so that one SKU's backlog hides no other SKU.
+	// maxHeldBytes lets a member read about 25,000 usual messages ahead, so that one SKU's backlog hides no other SKU.
 	// deliveryOverhead is what a message takes besides its body.
-	maxHeldBytes     = 16 << 20
+	maxHeldBytes     = 12 << 20
 	deliveryOverhead = 200
 
 	maxRetries = 16

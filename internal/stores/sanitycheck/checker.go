@@ -81,7 +81,7 @@ func believesNoMessage(c *worker.Case) bool {
 // believesSameMessage also holds a repeat, because a copy that the consumer cannot read would turn a declined buyer into
 // a dead letter.
 func believesSameMessage(c *worker.Case) bool {
-	return c.Repeats() || (c.Action.Verb == reservation.VerbRelease && c.Input.Messages.Senders.OnlyDaemon())
+	return c.Repeats() || c.Action.Cause == reservation.CausePassed || (c.Action.Verb == reservation.VerbRelease && c.Input.Messages.Senders.OnlyDaemon())
 }
 
 // Result is how a sanity check ended.

@@ -174,8 +174,8 @@ func wasSent(r reservation.Reservation) bool { return !r.Status.Unsent() }
 // not been seen to arrive: the buyer still waits, or the daemon has once found it missing.
 func expectedOfGateway(r reservation.Reservation) bool {
 	switch {
-	case r.Repeated(): // its message was found, and is the gateway's unless the scanner has sent one
-		return r.Status == reservation.StatusEnqueued && r.SendCount == r.Early.Absent+r.Early.Consumed
+	case r.Repeated(), r.Early.Since == reservation.EarlyPassed: // its message was found, and is the gateway's unless the scanner has sent one
+		return r.Status == reservation.StatusEnqueued && r.SendCount == r.Early.Absent+r.Early.Consumed+r.Early.Passed
 	case r.Status == reservation.StatusEnqueued && (!sentByDaemon(r) || resent(r)):
 		return true
 	case r.ResendCount > 0: // the daemon has sent it only at the expiry

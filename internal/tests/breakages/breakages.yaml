@@ -25,8 +25,8 @@
 
 - name: send a lost message early again and again
   file: reservation/early.go
-  find: made < in.Policy.MaxResends
-  replace: "true"
+  find: made < limit
+  replace: limit > 0
   package: reservation
   test: TestWhenEarlyRecoveryActs
 

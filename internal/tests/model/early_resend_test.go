@@ -13,6 +13,9 @@ func TestEarlyResend(t *testing.T) {
 
 	check[sentPurchase](t, map[string]configuration[m]{
 		"the rules in force":                 {model: m{}},
+		"behind a proxy":                     {model: m{proxied: true}},
+		"a passed message is resent again":   {breaks: "resent twice", model: m{proxied: true, repeatsPassed: true}},
+		"a passed message is blamed":         {breaks: "may only have failed", model: m{proxied: true, blamesPassed: true}},
 		"first_look: 10s":                    {model: m{firstLook: afterSettle}},
 		"first_look: 30s":                    {model: m{firstLook: afterUsualWait}},
 		"the hints ignore first_look":        {breaks: "before first_look", model: m{firstLook: afterUsualWait, hintsIgnoreAge: true}},
@@ -32,9 +35,11 @@ func TestEarlyResend(t *testing.T) {
 
 type resendRules struct {
 	firstLook sendAge
+	proxied   bool // a passed message may be waiting for its retry
 
 	waitsForSettle, trustsIndex, onlyAbsent, repeatsAtOnce  bool // planted faults
 	unrecorded, restartsMinute, queuedIsHealthy, addsCounts bool
+	repeatsPassed, blamesPassed                             bool
 	hintsIgnoreAge, sharesCount, forgetsRescued             bool
 }
 
@@ -92,6 +97,10 @@ func (m resendRules) recoverEarly(p *sentPurchase) {
 	kind := oneIf(consumed)
 	usedUp := p.recorded[kind] == maxEarlyResends || (m.sharesCount && p.recorded != [2]int8{})
 
+	if m.proxied && consumed && !m.repeatsPassed {
+		usedUp = p.recorded[kind] > 0
+	}
+
 	if !due || !oldEnough || p.claim != unclaimed || usedUp || p.age == afterExpiry {
 		return
 	}
@@ -100,7 +109,7 @@ func (m resendRules) recoverEarly(p *sentPurchase) {
 	p.premature = p.age < m.firstLook
 	p.resends++
 	p.recorded[kind]++
-	p.repeated = p.repeated || consumed
+	p.repeated = p.repeated || (consumed && (!m.proxied || m.blamesPassed))
 	p.newest = copyQueued
 }
 
@@ -187,6 +196,12 @@ func (m resendRules) violation(p sentPurchase) string {
 		return "a resend before first_look"
 	case p.late:
 		return "a lost message is resent only after the rush"
+	case m.proxied && p.recorded[1] > 1:
+		return "a passed message is resent twice"
+	case m.proxied && p.repeated:
+		return "a message that may only have failed counts against the consumer"
+	case m.proxied: // probes decide the rest
+		return ""
 	case p.claim == claimFenced && p.passes == 1:
 		return "too few faults cost the buyer the order"
 	case p.claim == unclaimed && p.passes > 0 && p.age >= afterAMinute && !m.silent(p):

@@ -136,6 +136,9 @@ messages_not_read:
 message_lost:
   en: its message is missing from RocketMQ, and there is no order
   zh: RocketMQ 中找不到消息，也没有订单
+message_passed:
+  en: behind a proxy, the consumer has passed its message and answered a later buyer, but not this one
+  zh: 在 Proxy 之后，消费者已越过该消息并处理了更晚的用户，却没有处理这位用户
 unsent_absent:
   en: it expired without a message, and `scanner.unsent` is `release`
   zh: 到期时消息仍未发出，且 `scanner.unsent` 配置为 `release`
