@@ -192,9 +192,9 @@ func TestPollsKeepOneConnectionBusyAtMost(t *testing.T) {
 func TestACrowdOfLosersUsesTwoPercentOfAConnection(t *testing.T) {
 	t.Parallel()
 
-	for _, millis := range []time.Duration{1, 5, 40} {
+	for _, takes := range []time.Duration{time.Millisecond, 5 * time.Millisecond, 40 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
-			b := storeBehavior{millis * time.Millisecond, nil}
+			b := storeBehavior{takes, nil}
 			s := newPolledStore(t)
 			s.behavior = b
 			end := time.Now().Add(time.Minute)

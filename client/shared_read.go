@@ -70,21 +70,6 @@ func (s *sharedReads[T]) do(ctx context.Context, key string, item T, size int, w
 	}
 }
 
-// inBackground has the item read without waiting for it, unless others are queued for the next read.
-func (s *sharedReads[T]) inBackground(ctx context.Context, key string, item T) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	queued, running := s.waiting[key]
-	if len(queued) == 0 {
-		s.waiting[key] = []*sharedRead[T]{{ctx: ctx, item: item, done: make(chan struct{})}}
-	}
-
-	if !running {
-		go s.serve(key)
-	}
-}
-
 func (s *sharedReads[T]) serve(key string) {
 	for {
 		callers := s.callers(key)

@@ -271,11 +271,11 @@ func TestOnlyAnAbsentMessageIsResentWithDoublingWaits(t *testing.T) {
 
 	for _, count := range []int{1, 900} {
 		for message, want := range map[reservation.MessageEvidence]int{
-			{State: reservation.MessageAbsent}:                                                                      3,
-			{State: reservation.MessageAbsent, Probing: reservation.ProbeNeeded}:                                    3,
-			{State: reservation.MessagePending}:                                                                     0,
-			reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: "broker_missing"}:                 0,
-			reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: reservation.CauseRetentionPassed}: 0,
+			{State: reservation.MessageAbsent}:                                           3,
+			{State: reservation.MessageAbsent, Probing: reservation.ProbeNeeded}:         3,
+			{State: reservation.MessagePending}:                                          0,
+			{State: reservation.MessageUnknown, Cause: "broker_missing"}:                 0,
+			{State: reservation.MessageUnknown, Cause: reservation.CauseRetentionPassed}: 0,
 		} {
 			inShop(t, func(s *shop) {
 				for range count {
