@@ -282,7 +282,7 @@ func printTask(out *result, t pgstore.Task, about texts.About, findings []reconc
 		if open {
 			sheet.Entry(entry)
 		}
-		if open && len(about.Alike) > 0 {
+		if open && len(about.Alike) > 0 && !entry.Partial { // otherwise the last step says what to repeat
 			sheet.Line(texts.Say("task.alike", "n", len(about.Alike)+1, "task", t.ID))
 			sheet.Gap()
 		}

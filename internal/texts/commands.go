@@ -13,8 +13,8 @@ import (
 // DefaultMax is how many reservations `task approve` covers without --max.
 const DefaultMax = 100
 
-// mostSKUsNamed bounds the length of a command.
-const mostSKUsNamed = 250
+// maxSKUBytes bounds a list of SKUs, because Linux refuses an argument of 128 KiB.
+const maxSKUBytes = 100_000
 
 var (
 	// selectingCommand matches a command of the catalogue that selects one task, version or bucket.
@@ -84,7 +84,7 @@ func (c *coverage) command(quoted string) string {
 	case selector == "{task}":
 		return "`reconciler " + c.taskCommand(name, flags) + "`"
 	case len(c.scopes) > 1:
-		return "`reconciler " + name + c.saleFlags(name, selector) + flags + "`"
+		return "`reconciler " + name + c.saleFlags(name, selector, flags) + flags + "`"
 	default:
 		return quoted
 	}
@@ -140,8 +140,8 @@ func (c *coverage) activityFlag() string {
 }
 
 // saleFlags select the affected buckets for a command. Commands that stop or start selling name their SKUs, so that
-// they leave the healthy ones alone.
-func (c *coverage) saleFlags(name, selector string) string {
+// they leave the healthy ones alone. If that takes several commands, each but the last gets the other flags here.
+func (c *coverage) saleFlags(name, selector, flags string) string {
 	first := c.scopes[0]
 	covers := func(s reservation.Scope) bool { return s.ActivityID == first.ActivityID && s.Version == first.Version }
 	switch name {
@@ -154,8 +154,7 @@ func (c *coverage) saleFlags(name, selector string) string {
 		// Closing is final, so it must not reach a bucket that is not affected.
 		oneBucket := name == "scope close" && selector == "{bucket}"
 		commands := SKUFlags(c.only(func(s reservation.Scope) bool { return covers(s) && (!oneBucket || s.Bucket == first.Bucket) }), selector == "{bucket}")
-		c.partial = c.partial || len(commands) > 1
-		return " " + commands[0]
+		return " " + strings.Join(commands, flags+" && reconciler "+name+" ")
 	default:
 		c.partial = true
 		return " " + selector
@@ -183,7 +182,8 @@ func SKUFlags(scopes []reservation.Scope, byBucket bool) (commands []string) {
 		byBucket = byBucket && s.Bucket == scopes[0].Bucket
 	}
 	for _, v := range versions {
-		for some := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(skus[v]))), mostSKUsNamed) {
+		longest := slices.MaxFunc(skus[v], func(a, b string) int { return cmp.Compare(len(a), len(b)) })
+		for some := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(skus[v]))), maxSKUBytes/(len(longest)+1)) {
 			v.SKUID = strings.Join(some, ",")
 			flags := VersionFlags(v)
 			if byBucket {

@@ -53,7 +53,7 @@ func TestBulkCommands(t *testing.T) {
 		{"orphan_member", texts.About{}, "approve --kind orphan_member --scope " + two[0], "TASK"},
 		{"order_missing", texts.About{Task: "12", Alike: two}, `resolve --kind order_missing --activity 7 --reason "why"`, repeat},
 		{"count_drift", texts.About{Alike: two}, "scope pause --activity 7 --sku s0,s1 --version 2 --bucket 0`", repeat},
-		{"count_drift", texts.About{Alike: skuTags(1000)}, repeat, "s999"},
+		{"count_drift", texts.About{Alike: skuTags(2000)}, ",s1999,", repeat},
 		{"count_drift", texts.About{Alike: []string{"a:7:s:s1:v:3:b:0"}}, repeat, "s0,s1"},
 		{"state_regressed", texts.About{Alike: []string{"a:7:s:s1:v:2:b:1"}}, "scope close --activity 7 --sku s0 --version 2 --bucket 0`", "close --activity 7 --sku s0,"},
 		{"return_storm", texts.About{Task: "12", Alike: two, OneByOne: true}, repeat, "resolve --kind"},
@@ -64,6 +64,43 @@ func TestBulkCommands(t *testing.T) {
 		c.about.Scope = two[0]
 		if got := texts.Sentences(texts.Kind(c.kind, c.about).Steps...).EN; !strings.Contains(got, c.want) || strings.Contains(got, c.never) {
 			t.Errorf("%s: want %q and no %q in: %s", c.kind, c.want, c.never, got)
+		}
+	}
+}
+
+// An entry may be said to cover all tasks only if no step names a single one.
+func TestStepsAreCompleteOrSayThatTheyAreNot(t *testing.T) {
+	forOne := regexp.MustCompile(`task (approve|resolve|reject) 12\b|--sku s0 `)
+
+	for _, name := range texts.Kinds() {
+		for _, oneByOne := range []bool{false, true} {
+			id, cause, _ := strings.Cut(name, "/")
+			e := texts.Kind(id, texts.About{Cause: cause, Scope: skuTags(1)[0], Task: "12", Alike: skuTags(3), OneByOne: oneByOne})
+
+			for _, c := range matches(command, texts.Sentences(e.Steps...).EN) {
+				if forOne.MatchString(c) && !strings.Contains(c, "--reservation") && !e.Partial {
+					t.Errorf("%s passes for complete, but has %s", name, c)
+				}
+			}
+		}
+	}
+}
+
+func TestTheAdvisedPauseNamesEverySKUInArgumentsThatLinuxTakes(t *testing.T) {
+	for _, n := range []int{2, 251, 2000, 30_000} {
+		tags := skuTags(n)
+		steps := texts.Sentences(texts.Kind("count_drift", texts.About{Scope: tags[0], Alike: tags}).Steps...).EN
+
+		named := 0
+		for _, list := range regexp.MustCompile(`scope pause --activity 7 --sku (\S+)`).FindAllStringSubmatch(steps, -1) {
+			named += strings.Count(list[1], ",") + 1
+			if len(list[1]) >= 128<<10 {
+				t.Errorf("an argument has %d bytes", len(list[1]))
+			}
+		}
+
+		if named != n {
+			t.Errorf("%d of %d SKUs are paused", named, n)
 		}
 	}
 }

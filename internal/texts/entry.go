@@ -26,6 +26,7 @@ type Entry struct {
 
 	PauseStep int  `yaml:"pause_step"` // which step pauses the sale, from 1; 0: none
 	NamesTask bool `yaml:"-"`          // a step has a command that needs an open task
+	Partial   bool `yaml:"-"`          // a step covers only some of the buckets with the same problem
 }
 
 // Advice is an entry in one language, as JSON and the webhook carry it.
@@ -86,7 +87,9 @@ func (a About) Including(other About) About {
 func Kind(kind string, about About) Entry {
 	e := Outline(kind, about)
 	if _, known := kinds()[kind]; known {
-		e.Steps = newCoverage(kind, about).steps(e.Steps)
+		covered := newCoverage(kind, about)
+		e.Steps = covered.steps(e.Steps)
+		e.Partial = covered.partial
 	}
 
 	return e
