@@ -34,12 +34,13 @@ type database struct {
 	Migrated    bool   // the schema has our tables, and maybe records that are older than the plan
 	View        string // the definition of order_evidence; "" if there is none
 	ViewComment string
-	MayConnect  bool     // the daemon's login
-	NewRoles    []string // of the server
-	Unreachable []string // schemas that Owner may not use
-	Unreadable  []string // tables that it may not read
-	Zone        string   // in which its sessions begin
-	SearchPath  string   // the schemas in which the plan's login finds names, quoted
+	MayConnect  bool           // the daemon's login
+	NewRoles    []string       // of the server
+	Unreachable []string       // schemas that Owner may not use
+	Unreadable  []string       // tables that it may not read
+	Secured     []securedTable // of those that the order view reads
+	Zone        string         // in which its sessions begin
+	SearchPath  string         // the schemas in which the plan's login finds names, quoted
 
 	Fenced       bool // an order table has the trigger
 	HasStockView bool
@@ -132,6 +133,9 @@ func readDatabase(ctx context.Context, shop *pgstore.Shop, m *ordertable.Mapping
 
 		if m != nil {
 			err := tx.QueryRow(ctx, dependentsSQL, m.Table.OID, len(addedColumns(m)) > 0).Scan(&db.ShopTriggers, &db.TriggersExpandRows, &db.Publications)
+			if err == nil {
+				db.Secured, err = readSecured(ctx, tx, oidsOf(m.Reads))
+			}
 			if err != nil {
 				return err
 			}

@@ -28,7 +28,7 @@ type stockSelect struct {
 
 	query   string
 	sources []ordertable.Source
-	secured string // the names of the sources that have row-level security
+	secured []securedTable
 
 	// Counts of suspicious rows in the sample.
 	incomplete, overdrawn, repeated int
@@ -96,8 +96,9 @@ func (s *stockSelect) findSources(ctx context.Context, tx pgx.Tx) (err error) {
 		return err
 	}
 
-	return tx.QueryRow(ctx, `SELECT array_to_string(ARRAY(SELECT oid::regclass::text FROM pg_class WHERE oid = ANY ($1) AND relrowsecurity ORDER BY 1), ', ')`,
-		oidsOf(s.sources)).Scan(&s.secured)
+	s.secured, err = readSecured(ctx, tx, oidsOf(s.sources))
+
+	return err
 }
 
 // ignoreNullVersion treats `NULL AS activity_version`, which is usual in orders.sql, as no version. It asks the
@@ -139,8 +140,8 @@ func (s *stockSelect) sample(ctx context.Context, tx pgx.Tx) error {
 
 // stockMarks are written to setup.sql, so that stock.sql can be passed to a later plan as it is.
 func (p Plan) stockMarks(s *stockSelect) (marks string) {
-	if s.secured != "" {
-		marks += p.mark("--", texts.Say("adopt.mark_stock_secured", "tables", s.secured))
+	for _, table := range s.secured {
+		marks += p.mark("--", table.question("--stock"))
 	}
 
 	if s.incomplete > 0 {

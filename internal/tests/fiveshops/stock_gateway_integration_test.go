@@ -247,7 +247,7 @@ func TestThePlanTriesTheStockSelect(t *testing.T) {
 		with("total, sold, 1 AS free"):                        "stock.sold::numeric",
 		with("total, NULL AS sold"):                           "or the version is NULL",
 		plainStock + ", generate_series(1, 2)":                "several rows for one SKU",
-		"TABLE secured":                                       "Row-level security is enabled on secured",
+		"TABLE secured":                                       "Row security on secured keeps the daemon from reading it",
 		with("total, sold, sold + 1 AS activity_version"):     "stock.activity_version",
 		with("total, sold, NULL::bigint AS activity_version"): "max(v.activity_version)",
 	} {
@@ -300,4 +300,25 @@ func TestPlanningAgainKeepsTheOptionalFiles(t *testing.T) {
 	s.write("adoption/gateway.yaml", "# DECIDE: mine\n")
 	s.planFirstSale(0)
 	s.wantQuestions("That is right before your first sale")
+}
+
+func TestThePlansAdviceOnRowSecurityWorks(t *testing.T) {
+	t.Parallel()
+
+	s := openWithoutSale(t, stacktest.Shared(t))
+	s.exec(`ALTER TABLE depot.stock ENABLE ROW LEVEL SECURITY; ALTER TABLE t_order ENABLE ROW LEVEL SECURITY`)
+	s.planFirstSale(0, "--stock", "stock.sql")
+	s.wantSaid(s.planned("setup.sql"), "DECIDE: Row security on t_order", "as --orders", "DECIDE: Row security on depot.stock", "as --stock")
+
+	s.exec(`CREATE VIEW depot.all_stock AS TABLE depot.stock; CREATE VIEW all_orders AS TABLE t_order`)
+	s.write("stock.sql", strings.Replace(plainStock, "depot.stock", "depot.all_stock", 1))
+	s.write("orders.sql", strings.Replace(plainOrders, "FROM t_order", "FROM all_orders", 1))
+	s.planFirstSale(0, "--stock", "stock.sql")
+
+	if setup := s.planned("setup.sql"); strings.Contains(setup, "Row security") {
+		t.Errorf("the plan still asks:\n%s", setup)
+	}
+
+	s.decide()
+	s.run(0, "adopt", "apply", "adoption", "--postgres", s.db.Config().ConnString())
 }

@@ -3527,9 +3527,12 @@ adopt.mark_gateway_settings:
 adopt.mark_gateway_body:
   en: The gateway service cannot send without a template. Write one as body, here and in the daemon's settings (docs/adopt/rocketmq.md).
   zh: 没有模板，网关服务就无法发送消息。请在此处和守护进程的配置中填写 body（docs/adopt/rocketmq.md）。
-adopt.mark_stock_secured:
-  en: 'Row-level security is enabled on {tables}. The stock view reads as the owner of schema seckill: give that role a policy, or the daemon will see no stock.'
-  zh: '{tables} 启用了行级安全。库存视图以 seckill 模式所有者的身份读取：请为该角色添加策略，否则守护进程看不到库存。'
+adopt.mark_secured:
+  en: 'Row security on {table} keeps the daemon from reading it, whatever the policies allow. As {owner}, create a view that shows all its rows, and plan again with a SELECT from that view as {flag} (docs/operate/schema-changes.md#row-security).'
+  zh: '{table} 启用了行级安全，无论策略如何设置，守护进程都无法读取。请以 {owner} 的身份创建一个包含全部行的视图，再把查询该视图的 SELECT 作为 {flag} 重新生成方案（docs/operate/schema-changes.md#row-security）。'
+adopt.mark_forced:
+  en: 'Also run ALTER TABLE {table} NO FORCE ROW LEVEL SECURITY. If your application connects as the owner, first give the table to a role that cannot log in.'
+  zh: '还需执行 ALTER TABLE {table} NO FORCE ROW LEVEL SECURITY。如果应用以该表所有者的身份连接，请先把表转给一个不能登录的角色。'
 adopt.mark_stock_null:
   en: In {count} of the sampled rows of stock.sql, total, sold, free or the version is NULL. The daemon cannot check such a SKU. Use coalesce, or leave those rows out.
   zh: stock.sql 的抽样结果中有 {count} 行的 total、sold、free 或版本为 NULL。守护进程无法检查这些商品。请使用 coalesce，或排除这些行。

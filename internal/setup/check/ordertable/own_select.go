@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -71,7 +72,7 @@ func (read *selected) refuseInvoker() error {
 func (f *finder) noColumnFor(field, change string) error {
 	if len(f.sample) == 0 {
 		return fmt.Errorf("the SELECT shows no order yet, so the column of %s cannot be told by its values. "+
-			"Select that column from its table without a cast or a view, or plan again after the first order", field)
+			"Select that column without a cast, or plan again after the first order", field)
 	}
 	return fmt.Errorf("the order trigger needs the SELECT's %s in a column, and no table that the SELECT reads has those values. %s.%s", field, change, f.missed)
 }
@@ -144,6 +145,11 @@ func readSelect(ctx context.Context, tx pgx.Tx, query string) (read selected, _ 
 	if err != nil {
 		return read, err
 	}
+	fields, err := read.throughViews(ctx, tx, described.Fields)
+	if err != nil {
+		return read, err
+	}
+
 	read.origins = map[string]Value{}
 	for _, r := range ordinary {
 		t, err := describe(ctx, tx, r)
@@ -151,14 +157,50 @@ func readSelect(ctx context.Context, tx pgx.Tx, query string) (read selected, _ 
 			return read, errors.Join(err, fmt.Errorf("%s cannot be described", r.Name))
 		}
 		read.tables = append(read.tables, t)
-		for _, field := range described.Fields {
+		for _, field := range fields {
 			at := slices.IndexFunc(t.Columns, func(c *Column) bool { return c.Number == field.TableAttributeNumber })
 			if field.TableOID == t.OID && at >= 0 && t.Columns[at].Kind != kindJSON {
 				read.origins[field.Name] = Value{Table: t, Column: t.Columns[at]}
 			}
 		}
 	}
+
 	return read, nil
+}
+
+// viewDefinitionSQL is NULL if the login could not name the relations $2, as preparing the view's SELECT requires.
+const viewDefinitionSQL = `SELECT CASE WHEN bool_and(has_schema_privilege(relnamespace, 'USAGE')) THEN pg_get_viewdef($1::oid) END FROM pg_class WHERE oid = ANY ($2)`
+
+// throughViews gives each field that comes from a view's column the origin of that column. A table with row security can
+// only be read through a view.
+func (read *selected) throughViews(ctx context.Context, tx pgx.Tx, fields []pgconn.FieldDescription) ([]pgconn.FieldDescription, error) {
+	var oids []uint32
+	isView := map[uint32]bool{}
+	for _, source := range read.sources {
+		oids = append(oids, source.OID)
+		isView[source.OID] = source.View
+	}
+
+	fields = slices.Clone(fields)
+	for i := range fields {
+		for field := &fields[i]; isView[field.TableOID] && field.TableAttributeNumber > 0; {
+			var definition *string
+			if err := tx.QueryRow(ctx, viewDefinitionSQL, field.TableOID, oids).Scan(&definition); err != nil || definition == nil {
+				return fields, err
+			}
+
+			view, err := tx.Prepare(ctx, "", *definition)
+			if err != nil {
+				return nil, err
+			}
+
+			origin := view.Fields[field.TableAttributeNumber-1]
+			field.TableOID = origin.TableOID
+			field.TableAttributeNumber = origin.TableAttributeNumber
+		}
+	}
+
+	return fields, nil
 }
 
 // listSources returns those of the sources that are ordinary or partitioned tables.
