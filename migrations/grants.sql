@@ -71,6 +71,8 @@ GRANT INSERT, SELECT, UPDATE ON seckill.expected_queue TO seckill_daemon;
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.finding TO seckill_daemon, seckill_operator;
 GRANT DELETE, INSERT, SELECT ON seckill.forgotten_broker TO seckill_operator;
 GRANT DELETE, SELECT ON seckill.forgotten_broker TO seckill_daemon;
+GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.form_answer TO seckill_daemon;
+GRANT SELECT ON seckill.form_answer TO seckill_operator;
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.incident TO seckill_daemon;
 GRANT SELECT ON seckill.incident TO seckill_operator;
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.job TO seckill_daemon, seckill_operator;

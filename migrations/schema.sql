@@ -157,6 +157,15 @@ CREATE TABLE seckill.forgotten_broker (
 GRANT DELETE, SELECT ON seckill.forgotten_broker TO seckill_daemon;
 GRANT DELETE, INSERT, SELECT ON seckill.forgotten_broker TO seckill_operator;
 
+CREATE TABLE seckill.form_answer (
+    form text NOT NULL,
+    sent_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+    answer bytea,
+    CONSTRAINT form_answer_pkey PRIMARY KEY (form)
+);
+GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.form_answer TO seckill_daemon;
+GRANT SELECT ON seckill.form_answer TO seckill_operator;
+
 CREATE TABLE seckill.incident (
     problem text NOT NULL,
     activity_id text NOT NULL,
@@ -502,6 +511,7 @@ CREATE TABLE seckill.scope_allocation (
     left_out bigint NOT NULL DEFAULT 0,
     written_off bigint NOT NULL DEFAULT 0,
     taken_unasked bigint NOT NULL DEFAULT 0,
+    typed_times text,
     CONSTRAINT scope_allocation_pkey PRIMARY KEY (activity_id, sku_id, activity_version),
     CONSTRAINT scope_allocation_activity_version_check CHECK (activity_version >= 0 AND activity_version <= '9007199254740991'::bigint),
     CONSTRAINT scope_allocation_allocated_check CHECK (allocated >= 0),

@@ -72,6 +72,7 @@ var needsReason = regexp.MustCompile(`^(mode (act|observe)|task (approve|reject)
 
 func parseAdvice(line string) error {
 	line = regexp.MustCompile(`\{(version|bucket|flags)\}`).ReplaceAllString(line, "--activity 1 --sku 1 --version 1")
+	line = regexp.MustCompile(`\b(START|END)\b`).ReplaceAllString(line, "+1h")
 	line = regexp.MustCompile(`\{\w+\}|\b[A-Z]+\b`).ReplaceAllString(line, "1")
 	cmd, rest, err := newRoot(&app{}).Find(words.FindAllString(line, -1))
 	switch {

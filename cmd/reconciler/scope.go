@@ -22,7 +22,7 @@ func newScope(a *app) *cobra.Command {
 	cmd := group("scope", "Create, list, pause and end sales (also: reconciler sale)",
 		`A sale is one version of one SKU in an activity. Its stock is held in one or more buckets,
 and a scope is a bucket's id. "reconciler sale" is an alias of this command.`,
-		newScopeCreate(a), newScopeImport(a), newScopeList(a), newScopeShow(a),
+		newScopeCreate(a), newScopeReplace(a), newScopeImport(a), newScopeList(a), newScopeShow(a),
 		newScopePause(a), newScopeResume(a), newScopeClose(a), newScopeReschedule(a), newScopeRoll(a),
 		newScopeSupply(a), newScopeHold(a), newScopeUnhold(a), newScopePlaceOrders(a))
 	cmd.Aliases, cmd.Example = []string{"sale"}, "  reconciler scope list --activity 10001"

@@ -22,7 +22,6 @@ import (
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/tabular"
-	"github.com/seckill/reconciler/reservation"
 )
 
 func newScopeCreate(a *app) *cobra.Command {
@@ -30,15 +29,18 @@ func newScopeCreate(a *app) *cobra.Command {
 		Use:   "create",
 		Short: "Create activity versions with their stock",
 		Long: `Registers a version, writes each bucket's stock to Redis, opens it and makes it the
-activity's current version. Rerunning with the same values completes an interrupted run;
-it never refills an existing bucket.
+activity's current version. Rerunning with the same values completes an interrupted run,
+and otherwise changes nothing: it never refills a bucket or moves the times. It fails if
+a value differs, or if the sale has ended or is closed. To change a campaign before it
+starts, use "scope replace".
 
 The new version replaces the current one immediately. It is refused if a running sale
 would stop and the new one would not be on sale. On a terminal, the command asks you to
 confirm replacing a running sale, past dates, and a skipped or lower version number; in a
 script it continues.
 
-With --file it creates every version in a YAML file, whose keys are the flag names:
+With --file it creates every version in a YAML file of up to 2 MiB, whose keys are the
+flag names:
 
   defaults: {activity: "10001", version: 7, starts: 2026-11-11T00:00:00Z, ends: 2026-11-11T02:00:00Z}
   versions:
@@ -59,6 +61,38 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
   reconciler scope create --file skus.csv --activity 10001 --version 7 --starts now --ends +1h`,
 		Args: cobra.MatchAll(args(), requireCreationFlags),
 	}
+	addCreation(a, cmd, "activity `version`; it may be omitted only while the activity has no other", (*sales.Manager).Create)
+
+	return cmd
+}
+
+func newScopeReplace(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "replace",
+		Short: "Replace a campaign that has not started",
+		Long: `Gives a campaign a new list: other units or times, and SKUs added, removed or put back.
+It takes the flags and files of "scope create". The list is the whole campaign, so a SKU
+that it lacks is removed. --version names the version to replace; the list becomes the
+next one, and the old one is closed. Pauses and holds carry over.
+
+It changes nothing if the current version already has this list. It fails if --version is
+outdated, if the campaign was imported or has a reservation, or within a minute of its
+earliest start. Rerunning completes an interrupted run. On a terminal it prompts.`,
+		Example: `  reconciler scope replace --file skus.csv --activity 10001 --version 1 \
+      --starts 2026-11-18T00:00:00Z --ends 2026-11-18T02:00:00Z --dry-run
+  reconciler scope replace --file sale.yaml`,
+		Args: cobra.MatchAll(args(), requireCreationFlags),
+	}
+	addCreation(a, cmd, "the `version` to replace", (*sales.Manager).Replace)
+
+	return cmd
+}
+
+// creationAction is [sales.Manager.Create] or [sales.Manager.Replace].
+type creationAction func(*sales.Manager, context.Context, sales.CreateRequest) (sales.Creation, error)
+
+// addCreation gives a command the flags that describe versions, and has it pass them to the action.
+func addCreation(a *app, cmd *cobra.Command, versionUsage string, action creationAction) {
 	var spec sales.Spec
 	var starts, ends sales.Instant
 	var from source
@@ -67,7 +101,7 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
 	from.addFlags(cmd)
 	f.StringVar(&spec.ActivityID, "activity", "", "activity `id`")
 	f.StringVar(&spec.SKUID, "sku", "", "SKU `id`")
-	f.Int64Var(&spec.Version, "version", 0, "activity `version`")
+	f.Int64Var(&spec.Version, "version", 1, versionUsage)
 	f.Int64Var(&spec.Total, "total", 0, "`units` to sell across all buckets")
 	f.Int64Var(&spec.Buckets, "buckets", 1, "`number` of stock buckets")
 	f.Var(&starts, "starts", "start of the sale: now, +10m or RFC 3339")
@@ -78,29 +112,32 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
 	cmd.MarkFlagsMutuallyExclusive("file", "sku")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		spec.StartsAt, spec.EndsAt, spec.StartsRelative, spec.EndsRelative = starts.At, ends.At, starts.Relative, ends.Relative
+		spec.TakeTimes(starts, ends)
+		spec.VersionOmitted = !f.Changed("version")
+
 		specs, err := a.readVersions(cmd, &from, spec)
 		if err != nil {
 			return err
 		}
+
 		return a.withReachableScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error {
-			review := func(preview sales.Creation) error {
-				return a.reviewCreation(ctx, out, preview, specs, from.list, agreed)
-			}
+			review := func(preview sales.Creation) error { return a.reviewCreation(ctx, out, preview, from.list, agreed) }
 			request := sales.CreateRequest{Specs: specs, FromList: from.file != "", Force: agreed.force, ActionOptions: actionOptions(by, agreed, review)}
 
-			if err := a.createScopes(ctx, svc, request); err != nil || agreed.dryRun {
+			creation, err := a.createScopes(ctx, svc, action, request)
+			if err != nil || agreed.dryRun {
 				return err
 			}
-			return showCreated(ctx, svc, out, specs, from.list)
+
+			return showCreated(ctx, svc, out, creation, from.list)
 		})
 	}
-	return cmd
 }
 
 // createScopes creates the versions. Progress goes to standard error.
-func (a *app) createScopes(ctx context.Context, svc *services.Services, request sales.CreateRequest) error {
+func (a *app) createScopes(ctx context.Context, svc *services.Services, action creationAction, request sales.CreateRequest) (sales.Creation, error) {
 	if len(request.Specs) > 1 && !request.DryRun && isTerminal(a.stderr) {
 		bar := progressbar.NewOptions(len(request.Specs), progressbar.OptionSetWriter(a.stderr), progressbar.OptionSetDescription("creating"),
 			progressbar.OptionShowCount(), progressbar.OptionSetPredictTime(true), progressbar.OptionClearOnFinish())
@@ -108,31 +145,46 @@ func (a *app) createScopes(ctx context.Context, svc *services.Services, request 
 		defer func() { _ = bar.Clear() }()
 	}
 
-	creation, err := svc.Sales.Create(ctx, request)
+	creation, err := action(svc.Sales, ctx, request)
 	if errors.Is(err, sales.ErrMistakes) {
-		return a.refuseMistakes(creation.Mistakes, false)
+		return creation, a.refuseMistakes(a.translated(creation.Mistakes), false)
 	}
-	a.warn(creation.DurabilityWarnings...)
+	a.warn(creation.LateWarnings...)
 
-	return err
+	return creation, err
 }
 
-func showCreated(ctx context.Context, svc *services.Services, out *result, specs []sales.Spec, list skulist.List) error {
-	err := showScopesWith(ctx, svc, out, scopeDetails{list: apitypes.OfSKUList(list)}, filtersOf(specs))
-	if summary := list.Summary(); !summary.IsZero() { // standard output stays a plain table
-		out.a.sayf("%s", summary.In(out.a.language()))
+// translated returns the texts in the language of the settings.
+func (a *app) translated(all []texts.Text) (lines []string) {
+	for _, text := range all {
+		lines = append(lines, text.In(a.language()))
 	}
-	out.a.sayStarts(specs)
+
+	return lines
+}
+
+func showCreated(ctx context.Context, svc *services.Services, out *result, creation sales.Creation, list skulist.List) error {
+	created := creation.Described()
+	err := showScopesWith(ctx, svc, out, scopeDetails{list: apitypes.OfSKUList(list), alreadySo: creation.AlreadySo}, filtersOf(created))
+
+	notes := append([]texts.Text{list.Summary()}, creation.Changes...)
+	if creation.AlreadySo {
+		notes = append(notes, texts.Say("create.already"))
+	}
+	for _, note := range out.a.translated(slices.DeleteFunc(notes, texts.Text.IsZero)) { // standard output stays a plain table
+		out.a.sayf("%s", note)
+	}
+	out.a.sayStarts(created)
 
 	return err
 }
 
 // sayStarts tells when each activity's first new sale starts, unless it has. The table shows only the end.
-func (a *app) sayStarts(specs []sales.Spec) {
-	specs = slices.SortedStableFunc(slices.Values(specs), func(x, y sales.Spec) int { return x.StartsAt.Compare(y.StartsAt) })
+func (a *app) sayStarts(created []sales.Offer) {
+	created = slices.SortedStableFunc(slices.Values(created), func(x, y sales.Offer) int { return x.StartsAt.Compare(y.StartsAt) })
 	told := map[string]bool{}
 
-	for _, s := range specs {
+	for _, s := range created {
 		wait := time.Until(s.StartsAt)
 		if wait <= 0 || told[s.ActivityID] {
 			continue
@@ -143,10 +195,10 @@ func (a *app) sayStarts(specs []sales.Spec) {
 	}
 }
 
-func filtersOf(specs []sales.Spec) []pgstore.ScopeFilter {
-	filters := make([]pgstore.ScopeFilter, len(specs))
-	for i, s := range specs {
-		filters[i] = pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.ActivityID, SKUID: s.SKUID, Version: &s.Version}}
+func filtersOf(offers []sales.Offer) []pgstore.ScopeFilter {
+	filters := make([]pgstore.ScopeFilter, len(offers))
+	for i, o := range offers {
+		filters[i] = pgstore.ScopeFilter{Selection: o.VersionID.Selection()}
 	}
 	return filters
 }
@@ -154,29 +206,29 @@ func filtersOf(specs []sales.Spec) []pgstore.ScopeFilter {
 const forceUsage = "proceed even if the dates or version number look mistyped, or the current sale belongs to another database"
 
 // reviewCreation prints the warnings and prompts. A dry run also prints the preview, and fails if that has mistakes.
-func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Creation, specs []sales.Spec, list skulist.List, c *consent) error {
+func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Creation, list skulist.List, c *consent) error {
 	if c.dryRun {
-		if err := printPreview(out, creation.Preview, list, true); err != nil {
+		if err := printPreview(out, creation, list, true); err != nil {
 			return err
 		}
 	}
-	if err := a.refuseMistakes(creation.Mistakes, c.force); err != nil {
+	if err := a.refuseMistakes(a.translated(creation.Mistakes), c.force); err != nil {
 		return err
 	}
 
 	a.warn(sumUpAlike(creation.Warnings)...)
-	for _, warning := range slices.Concat(sales.DottedIDs(specs), creation.Omitted.Warnings(), creation.UnreadySummed) {
+	for _, warning := range slices.Concat(creation.Cautions, creation.Omitted.Warnings(), creation.UnreadySummed) {
 		a.warn(warning.In(a.language()))
 	}
 
-	slips := sumUpAlike(creation.Slips)
+	slips := sumUpAlike(a.translated(creation.Slips))
 	if !list.Doubt.IsZero() {
 		slips = append(slips, texts.Sentences(list.Summary(), list.Doubt).In(a.language())+" (--units-column)")
 	}
 
 	return a.confirm(ctx, c, question{
-		slips: slips, cutsShort: slices.ContainsFunc(creation.Offers, sales.Offer.IsCutShort),
-		show: func(out *result) error { return printPreview(out, creation.Preview, list, false) },
+		slips: slips, cutsShort: len(creation.Changes) > 0 || slices.ContainsFunc(creation.Offers, sales.Offer.IsCutShort),
+		show: func(out *result) error { return printPreview(out, creation, list, false) },
 	})
 }
 
@@ -218,7 +270,7 @@ func (a *app) refuseMistakes(mistakes []string, force bool) error {
 	return errors.New(strings.Join(mistakes, "\n") + "\nNothing was changed. To proceed anyway, add --force")
 }
 
-func printPreview(out *result, p sales.Preview, list skulist.List, dryRun bool) error {
+func printPreview(out *result, p sales.Creation, list skulist.List, dryRun bool) error {
 	var rows []table.Row
 	for _, o := range p.Offers {
 		v := o.Version
@@ -229,6 +281,12 @@ func printPreview(out *result, p sales.Preview, list skulist.List, dryRun bool) 
 		addCapped(sheet, header, rows, dryRun, "--dry-run")
 		sheet.Gap()
 		sheet.Line(list.Summary())
+		for _, change := range p.Changes {
+			sheet.Line(change)
+		}
+		if p.AlreadySo {
+			sheet.Line(texts.Say("create.already"))
+		}
 		if slices.ContainsFunc(p.Offers, sales.Offer.IsCutShort) {
 			sheet.Line(texts.Say("ask.replace"))
 		}

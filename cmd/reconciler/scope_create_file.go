@@ -37,7 +37,7 @@ func requireCreationFlags(cmd *cobra.Command, _ []string) error {
 	values := []string{"activity", "version", "starts", "ends", "total", "buckets", "retention", "allow-small", "encoding", "sku-column", "units-column"}
 	switch extension := strings.ToLower(filepath.Ext(flags.Lookup("file").Value.String())); {
 	case !flags.Changed("file"):
-		cmd.MarkFlagsRequiredTogether("activity", "sku", "version", "total", "starts", "ends")
+		cmd.MarkFlagsRequiredTogether("activity", "sku", "total", "starts", "ends")
 		cmd.MarkFlagsMutuallyExclusive("sku", "encoding")
 		cmd.MarkFlagsMutuallyExclusive("sku", "sku-column")
 		cmd.MarkFlagsMutuallyExclusive("sku", "units-column")
@@ -46,7 +46,7 @@ func requireCreationFlags(cmd *cobra.Command, _ []string) error {
 			cmd.MarkFlagsMutuallyExclusive("file", name)
 		}
 	case extension == ".csv" || extension == ".tsv" || slices.ContainsFunc(values, flags.Changed):
-		require(cmd, "activity", "version", "starts", "ends")
+		require(cmd, "activity", "starts", "ends")
 	}
 	return nil
 }

@@ -152,6 +152,7 @@ func (c *stateCommand) pause(ctx context.Context, svc *services.Services, _ conf
 	}
 
 	c.a.warn(change.Warnings...)
+	c.a.tellAlreadySo(change.AlreadySo)
 	shown := c.a.tellPausedLost(change.Chosen)
 
 	return errors.Join(showBuckets(ctx, svc, c.out, shown), incompleteChange(change, exitIncomplete))
@@ -174,6 +175,10 @@ func (c *stateCommand) resume(ctx context.Context, svc *services.Services, _ con
 		c.a.sayf("%s", texts.Say("ask.dry_run").In(c.a.language()))
 	} else {
 		c.a.warn(change.Warnings...)
+	}
+
+	if change.AlreadySo {
+		c.a.sayf("%s", texts.Say("change.nothing_resumed").In(c.a.language()))
 	}
 
 	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change, exitFailed))
@@ -200,9 +205,16 @@ func (c *stateCommand) closeSales(ctx context.Context, svc *services.Services, _
 	}
 
 	c.a.tellAbandoned(change.Abandoned)
+	c.a.tellAlreadySo(change.AlreadySo)
 	c.a.warn(change.Warnings...)
 
 	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change, exitIncomplete))
+}
+
+func (a *app) tellAlreadySo(alreadySo bool) {
+	if alreadySo {
+		a.sayf("%s", texts.Say("change.already").In(a.language()))
+	}
 }
 
 // tellPausedLost names the paused sales that Redis has lost. It returns the other buckets, which have numbers to show.
@@ -331,8 +343,9 @@ func showScopes(ctx context.Context, svc *services.Services, out *result, filter
 
 // scopeDetails is what some commands show with the scopes.
 type scopeDetails struct {
-	list    *apitypes.SKUList // that the scopes were created from; only in JSON
-	layouts []layoutView
+	list      *apitypes.SKUList // that the scopes were created from; only in JSON
+	alreadySo bool              // their creation changed nothing; only in JSON
+	layouts   []layoutView
 	// acrossVersions adds the figures of rolled SKUs to the table. That reads their orders.
 	acrossVersions bool
 }
@@ -359,11 +372,12 @@ func showScopesWith(ctx context.Context, svc *services.Services, out *result, de
 		live, rows = append(live, v), append(rows, row)
 	}
 	err = out.print(struct {
-		Schema  int                  `json:"schema"`
-		Scopes  []apitypes.LiveScope `json:"scopes"`
-		List    *apitypes.SKUList    `json:"list,omitempty"`
-		Layouts []layoutView         `json:"stock_layouts,omitempty"`
-	}{1, apitypes.NonNil(live), details.list, details.layouts}, func() error {
+		Schema    int                  `json:"schema"`
+		Scopes    []apitypes.LiveScope `json:"scopes"`
+		List      *apitypes.SKUList    `json:"list,omitempty"`
+		Layouts   []layoutView         `json:"stock_layouts,omitempty"`
+		AlreadySo bool                 `json:"already_so,omitempty"`
+	}{1, apitypes.NonNil(live), details.list, details.layouts, details.alreadySo}, func() error {
 		err := errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "TOTAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows),
 			printAdjustmentSums(out, registered), printReturned(out, scopes, live), printLayouts(out.a.stderr, details.layouts))
 		if details.acrossVersions {
@@ -436,7 +450,7 @@ func (r *rescheduling) run(ctx context.Context, a *app, svc *services.Services) 
 		a.tellLeftOut(preview.Chosen)
 
 		return a.confirm(ctx, r.consent, question{
-			slips: sales.SlipsOf(preview.Plans), wholeActivity: whole, cutsShort: shortened(preview.Plans) > 0,
+			slips: a.translated(sales.SlipsOf(preview.Plans)), wholeActivity: whole, cutsShort: shortened(preview.Plans) > 0,
 			show: func(out *result) error { return printRescheduled(out, preview.Plans, whole, false, false) },
 		})
 	}
@@ -452,6 +466,7 @@ func (r *rescheduling) run(ctx context.Context, a *app, svc *services.Services) 
 	}
 
 	a.warn(change.Warnings...)
+	a.tellAlreadySo(change.AlreadySo())
 
 	return printRescheduled(r.out, change.Plans, whole, r.consent.dryRun, true)
 }

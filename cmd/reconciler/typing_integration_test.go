@@ -23,7 +23,7 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 		{create + "--version 2 --dry-run" + past, "nothing: a higher version replaces it"},
 		{create + "--version 2 --starts +8h --ends +9h", "is on sale and would stop at once"},
 		{create + "--version 2 --total 0" + soon, "would not sell (sold out)"},
-		{create + "--version 1 --total 11 --dry-run" + soon, "the next is 2"},
+		{create + "--version 1 --total 11 --dry-run" + soon, "already exists with other values"},
 		{create + "--version 2 --starts 2030-11-11T20:00:00", "the time has no zone"},
 		{create + "--version 2 --ends +1d", "in ms, s, m or h"},
 		{create + "--retention 7d", "168h for 7 days"},

@@ -231,7 +231,7 @@ func permit(r *http.Request, caller Caller, role Role) error {
 		return ErrRole
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
 		return nil
-	case !validActor(caller.Actor):
+	case role == RoleChange && !validActor(caller.Actor): // a lookup is a POST only to keep a user id out of the URL
 		return ErrNoActor
 	case caller.FormToken == "" || caller.Verified && hasType(r, "application/json"): // a program: no form can send JSON
 		return nil

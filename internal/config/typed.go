@@ -166,12 +166,18 @@ func Suggest(unknown string, known []string) string {
 	return "use one of " + strings.Join(known, ", ")
 }
 
+// maxYAML keeps the parser, which needs about a hundred times a file's size, within a small container's memory.
+const maxYAML = 2 << 20
+
 // YAML reads a file of keys and values. The values stay as they were written, because
 // YAML's own rules make 010 an 8.
 func YAML(r io.Reader) (map[string]*yaml.Node, error) {
 	text, err := File(r)
 	if err != nil {
 		return nil, err
+	}
+	if len(text) > maxYAML {
+		return nil, fmt.Errorf("a YAML file may have up to %d MiB, and this one is larger: split it, or move repeated values into its defaults", maxYAML>>20)
 	}
 	root := new(yaml.Node)
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {

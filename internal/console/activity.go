@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/report/timeline"
@@ -123,4 +124,9 @@ func (d *activityData) Actions() []string {
 		"close": sum.Closable(), "hold": true, "unhold": sum.Held,
 	}
 	return only(saleActions, func(action string) bool { return offered[action] })
+}
+
+// Replaceable reports whether the version that changes apply to has yet to start.
+func (d *activityData) Replaceable() bool {
+	return !slices.ContainsFunc(d.Sales, func(v *versionRow) bool { return v.Version == d.Version && !v.StartsAt.After(time.Now()) })
 }

@@ -18,12 +18,15 @@ import (
 // flagHint matches a sentence about flags whose job the console's preview does.
 var flagHint = regexp.MustCompile("([.。])[^.。`]*`--(?:dry-run|max)[ `][^.。]*[.。]")
 
+// maxButtonPath is the longest address that the usual proxies pass on. A command with more SKUs stays a command.
+const maxButtonPath = 8000
+
 // advice is [prose] in which a command is a button, if the console can do the same. changes says whether the reader
 // may change things. taskKind is that of the task which the text is about, if known.
 func (s translator) advice(text any, taskKind string, changes bool) template.HTML {
 	return marked(flagHint.ReplaceAllString(s.say(text), "$1"), func(code string) string {
 		b := buttonFor(code, taskKind)
-		if b.path == "" || b.changes && !changes {
+		if b.path == "" || len(b.path) > maxButtonPath || (b.changes && !changes) {
 			return commandElement(code)
 		}
 		label := s.state("do", b.name)
@@ -49,7 +52,7 @@ type command struct {
 }
 
 // consoleFlags are the flags that a page can stand for. A command with any other stays a command.
-var consoleFlags = []string{"activity", "sku", "version", "bucket", "scope", "kind", "cause", "action", "reason", "lang", "add", "max", "reservation", "deep", "ends"}
+var consoleFlags = []string{"activity", "sku", "version", "bucket", "scope", "kind", "cause", "action", "reason", "lang", "add", "max", "reservation", "deep", "starts", "ends", "file"}
 
 func parseCommand(code string) (c command, ok bool) {
 	call, ours := strings.CutPrefix(code, "reconciler ")
@@ -83,7 +86,9 @@ func buttonFor(code, taskKind string) button {
 	c, ok := parseCommand(code)
 	group, verb, _ := strings.Cut(c.name, " ")
 	switch {
-	case !ok, c.flags.Has("ends") && verb != "reschedule":
+	case ok && c.name == "scope replace":
+		return button{verb, activityPath(c.flags.Get("activity")) + "/replace", true}
+	case !ok, c.flags.Has("starts"), c.flags.Has("file"), c.flags.Has("ends") && verb != "reschedule":
 		return button{}
 	case c.name == "task approve" && c.flags.Get("kind") == reservation.TaskConfigMissing && c.query("activity").Has("activity"):
 		return button{"rebuild", rebuildPath(c.flags.Get("activity")), true}

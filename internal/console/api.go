@@ -2,14 +2,9 @@ package console
 
 import (
 	"encoding/json"
-	"errors"
-	"io"
-	"mime"
 	"net/http"
-	"net/url"
 	"strconv"
 
-	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/report/apitypes"
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -24,8 +19,9 @@ type (
 		Error  string `json:"error"`
 	}
 	scopeList struct {
-		Schema int                  `json:"schema"`
-		Scopes []apitypes.LiveScope `json:"scopes"`
+		Schema    int                  `json:"schema"`
+		Scopes    []apitypes.LiveScope `json:"scopes"`
+		AlreadySo bool                 `json:"already_so,omitempty"` // of a pause, resume or close
 	}
 	taskList struct {
 		Schema int             `json:"schema"`
@@ -59,31 +55,6 @@ func writeJSON(w http.ResponseWriter, status int, value any) {
 	_ = enc.Encode(value) //nolint:errchkjson // the values are our own; the client may be gone
 }
 
-// withJSON turns a JSON object of strings into the request's form, so that pages and API share their handlers.
-func withJSON(h handler) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
-			return failedWith(http.StatusUnsupportedMediaType, "send a JSON object, with Content-Type: application/json")
-		}
-		var fields map[string]string
-		d := json.NewDecoder(r.Body)
-		if err := d.Decode(&fields); err != nil {
-			if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
-				return admin.ErrTooLarge
-			}
-			return failedWith(http.StatusBadRequest, "the body must be a JSON object of strings: %w", err)
-		}
-		if _, err := d.Token(); !errors.Is(err, io.EOF) {
-			return failedWith(http.StatusBadRequest, "the body is more than one JSON object")
-		}
-		r.PostForm = url.Values{}
-		for name, value := range fields {
-			r.PostForm.Set(name, value)
-		}
-		return h(w, r)
-	}
-}
-
 const defaultStatusMost = 2000
 
 func (c *Console) apiStatus(w http.ResponseWriter, r *http.Request) error {
@@ -103,6 +74,10 @@ func (c *Console) apiStatus(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (c *Console) apiScopes(w http.ResponseWriter, r *http.Request) error {
+	return c.writeScopes(w, r, false)
+}
+
+func (c *Console) writeScopes(w http.ResponseWriter, r *http.Request, alreadySo bool) error {
 	registered, err := c.Daemon.Postgres.Registry.Scopes(r.Context(), pgstore.ScopeFilter{
 		Selection: reservation.Selection{ActivityID: r.URL.Query().Get("activity"), SKUID: r.URL.Query().Get("sku")}, Live: true,
 	})
@@ -113,7 +88,7 @@ func (c *Console) apiScopes(w http.ResponseWriter, r *http.Request) error {
 	for i, s := range c.Daemon.Redis.Snapshots(r.Context(), pgstore.ScopesOf(registered)) {
 		live[i] = apitypes.OfLiveScope(registered[i], s)
 	}
-	writeJSON(w, http.StatusOK, scopeList{1, live})
+	writeJSON(w, http.StatusOK, scopeList{1, live, alreadySo})
 	return nil
 }
 
@@ -202,10 +177,11 @@ func (c *Console) apiChangeActivity(w http.ResponseWriter, r *http.Request) erro
 }
 
 func (c *Console) apiChangeScopes(w http.ResponseWriter, r *http.Request) error {
-	if _, err := c.applyToVersion(r); err != nil {
+	d := &saleChange{Action: r.PostFormValue("action"), Single: true}
+	if _, err := c.applyToVersion(r, d); err != nil {
 		return err
 	}
-	return c.apiScopes(w, r)
+	return c.writeScopes(w, r, d.AlreadySo)
 }
 
 func (c *Console) apiReport(w http.ResponseWriter, r *http.Request) error {
@@ -232,5 +208,21 @@ func (c *Console) apiRequest(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	writeJSON(w, http.StatusOK, apitypes.OfRequest(f, c.Hasher))
+	return nil
+}
+
+// apiUser is a POST, so that the user id stays out of the addresses that proxies log.
+func (c *Console) apiUser(w http.ResponseWriter, r *http.Request) error {
+	userID := r.PostFormValue("user_id")
+	if err := reservation.ValidateBuyerID(userID); err != nil {
+		return failedWith(http.StatusBadRequest, "user_id: %w", err)
+	}
+
+	f, err := c.Daemon.Inspector().User(r.Context(), userID, inspect.In{})
+	if err != nil {
+		return err
+	}
+	writeJSON(w, http.StatusOK, apitypes.OfUser(userID, f, c.Hasher))
+
 	return nil
 }

@@ -19,7 +19,8 @@ type route struct {
 	id, pattern, summary string
 	serve                handler
 	answer               any     // a value of the type that it answers with
-	query, body          []field // the body is a JSON object of strings
+	query, body          []field // the body is a JSON object
+	onlyReads            bool    // a POST that changes nothing
 }
 
 // either is the answer of a route that has several.
@@ -43,11 +44,20 @@ var (
 	dryRunField = optional("dry_run", "With true, it checks and answers, and changes nothing. No reason is needed then.", "true", "false")
 	scopeFilter = []field{optional("activity", "List only this activity."), optional("sku", "List only this SKU.")}
 
-	previewFields = []field{optional(reasonField.name, reasonField.means), dryRunField}
-	timeFields    = []field{
+	previewFields  = []field{optional(reasonField.name, reasonField.means), dryRunField}
+	campaignFields = []field{
+		required("sku", "The SKU's id, or an array of ids or of objects with sku and total. As text, one id in each line, optionally with its units, or a CSV file."),
+		optional("total", "The units to sell, for each SKU that has none of its own."), required("starts", "The start: "+aTime+"."), required("ends", "The end: "+aTime+"."),
+		optional("sku_column", "The CSV column that holds the SKUs: its header, or its position from 1."),
+		optional("units_column", "The CSV column that holds the units to sell, or `none` to give every SKU the total."),
+		optional("buckets", "The number of stock buckets, by default 1."), optional("retention", "How long keys are kept after the end, by default 168h."),
+		optional("allow_small", "Permit fewer than 10 units in a bucket.", "true", "false"),
+		optional("force", "Go ahead although it would stop a running sale, or looks mistyped.", "true", "false"), dryRunField,
+	}
+	timeFields = []field{
 		optional("starts", "The new start: "+aTime+"."), optional("ends", "The new end: "+aTime+"."),
 		optional("longer_by", "In place of ends: move the end by so much, such as 90m. A repeated request moves it again."),
-		optional("ends_were", "That of an activity's preview. If an end has moved since, nothing is changed, so the request can be repeated."),
+		optional("ends_were", "That of an activity's preview. A repeated request is then already so. If another has moved the times since, it is refused."),
 		optional("force", "Go ahead although a date looks mistyped.", "true", "false"),
 	}
 )
@@ -94,6 +104,10 @@ func (c *Console) readingRoutes() []route {
 		},
 		{id: "getRequest", pattern: "GET /api/v1/requests/{id}", summary: "A buyer's request, as `reconciler show request`", serve: c.apiRequest, answer: apitypes.RequestFinding{}},
 		{
+			id: "findUser", pattern: "POST /api/v1/users/history", summary: "A buyer's reservations and orders, as `reconciler show user`; the read token is enough",
+			serve: c.apiUser, answer: apitypes.UserFinding{}, body: []field{required("user_id", "The buyer's id. The answer has only its hash.")}, onlyReads: true,
+		},
+		{
 			id: "listAudit", pattern: "GET /api/v1/audit", summary: "100 entries of the audit trail, the newest first",
 			serve: c.apiAudit, answer: apitypes.AuditList{}, query: []field{
 				optional("before", "Only entries below this id."), optional("by", "Only entries under this name."), optional("action", "Only entries of this action."),
@@ -137,15 +151,15 @@ func (c *Console) saleRoutes() []route {
 		},
 		{
 			id: "createVersion", pattern: "POST /api/v1/scopes", summary: "Create a version, as `reconciler scope create`; it can be repeated",
-			serve: c.apiCreate, answer: apitypes.Creation{}, body: []field{
-				required("activity", "The activity's id."), required("sku", "The SKU's id. For several, one in each line, optionally with its units, or the text of a CSV file."), required("version", "The version's number."),
-				optional("total", "The units to sell, for each SKU that has none of its own."), required("starts", "The start: "+aTime+"."), required("ends", "The end: "+aTime+"."),
-				optional("sku_column", "The CSV column that holds the SKUs: its header, or its position from 1."),
-				optional("units_column", "The CSV column that holds the units to sell, or `none` to give every SKU the total."),
-				optional("buckets", "The number of stock buckets, by default 1."), optional("retention", "How long keys are kept after the end, by default 168h."),
-				optional("allow_small", "Permit fewer than 10 units in a bucket.", "true", "false"),
-				optional("force", "Go ahead although it would stop a running sale, or looks mistyped.", "true", "false"), dryRunField,
-			},
+			serve: c.apiCreate, answer: apitypes.Creation{}, body: append([]field{
+				required("activity", "The activity's id."), optional("version", "The version's number. Without it, 1, which is refused once the activity has another."),
+			}, campaignFields...),
+		},
+		{
+			id: "replaceActivity", pattern: "POST /api/v1/activities/{activity}/replace",
+			summary: "Give a campaign that has not started a new list, as `reconciler scope replace`; it can be repeated",
+			serve:   c.apiCreate, answer: apitypes.Creation{},
+			body: slices.Concat([]field{optional("version", "The version to replace, by default 1. The list becomes the next one."), optional(reasonField.name, reasonField.means)}, campaignFields),
 		},
 		{
 			id: "rescheduleVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/reschedule", summary: "Move a version's start or end, as `reconciler scope reschedule`",
@@ -167,7 +181,7 @@ func (c *Console) saleRoutes() []route {
 }
 
 func (c *Console) activityRoutes() []route {
-	choice := []field{optional("sku", "Only these SKUs, with blanks between them; by default all."), optional("version", "The version's number; by default the current one.")}
+	choice := []field{optional("sku", "Only these SKUs: an array, or text with blanks between them. Without the field, all. It may not be empty or null."), optional("version", "The version's number; by default the current one.")}
 	change := func(pattern, summary string, more ...field) route {
 		action := path.Base(pattern)
 		return route{
@@ -190,9 +204,12 @@ func (c *Console) apiRoutes() []route {
 // registerAPI adds /api/v1, which answers what the commands print with --output json. Only a POST changes something.
 func (c *Console) registerAPI(read, change func(string, handler)) {
 	for _, r := range c.apiRoutes() {
-		if strings.HasPrefix(r.pattern, http.MethodPost) {
+		switch {
+		case r.onlyReads:
+			read(r.pattern, withJSON(r.checked))
+		case strings.HasPrefix(r.pattern, http.MethodPost):
 			change(r.pattern, withJSON(r.checked))
-		} else {
+		default:
 			read(r.pattern, r.serve)
 		}
 	}

@@ -59,7 +59,7 @@ func TestAnActivityIsChangedWholeOrInPart(t *testing.T) {
 	longer := preview("reschedule", url.Values{"longer_by": {"2h"}})
 	reads(t, longer, "For 3 SKUs", "1 skipped", "!shortens")
 	reads(t, v.press(longer, "reschedule", "a good day"), "Change applied")
-	reads(t, v.press(longer, "reschedule", "a good day"), "cannot be submitted twice")
+	reads(t, v.press(longer, "reschedule", "a good day"), "Change applied")
 	if left := s.hoursLeft(); left != 3 {
 		t.Errorf("a form that was sent twice leaves %d hours, want 3", left)
 	}
@@ -92,9 +92,10 @@ func TestAnActivityByTheAPI(t *testing.T) {
 	s.wantScope("sku", 7, lua.StateActive)
 	api.answers(activity+"/resume", fields{"reason": "x"}, 200)
 	_, preview := api.call(http.MethodPost, "/api/v1"+activity+"/reschedule", fields{"longer_by": "1h", "dry_run": "true"})
-	for _, want := range []int{200, 409} {
-		api.answers(activity+"/reschedule", fields{"longer_by": "1h", "ends_were": fmt.Sprint(preview["ends_were"]), "reason": "x"}, want)
+	for _, want := range []string{"already_so:false", "already_so:true"} {
+		api.answers(activity+"/reschedule", fields{"longer_by": "1h", "ends_were": fmt.Sprint(preview["ends_were"]), "reason": "x"}, 200, want)
 	}
+	api.answers(activity+"/reschedule", fields{"longer_by": "2h", "ends_were": fmt.Sprint(preview["ends_were"]), "reason": "x"}, 409, "moved since the preview")
 	if left := s.hoursLeft(); left != 2 {
 		t.Errorf("%d hours are left, want 2", left)
 	}

@@ -82,7 +82,7 @@ func (c *Console) Register(s Server) {
 		s.Handle(pattern, c.secure(c.Auth.Require(admin.RoleRead, c.handle(h), c.deny)))
 	}
 	change := func(pattern string, h handler) {
-		s.Handle(pattern, c.secure(c.Auth.Require(admin.RoleChange, c.handle(h), c.deny)))
+		s.Handle(pattern, c.secure(c.Auth.Require(admin.RoleChange, detached(c.handle(h)), c.deny)))
 	}
 	open("GET /assets/", c.serveAsset)
 	open("GET /login", c.loginPage)
@@ -127,12 +127,14 @@ func (c *Console) Register(s Server) {
 		change(page, c.changeSales(path.Base(page)))
 	}
 	change("GET /scopes/new", c.create)
-	change("POST /scopes/new", c.create)
+	change("POST /scopes/new", c.once(c.create, http.StatusBadRequest))
+	change("GET /activities/{activity}/replace", c.create)
+	change("POST /activities/{activity}/replace", c.once(c.create, http.StatusBadRequest))
 	change("POST /activities/{activity}", c.changeActivity)
 	change("POST /activities/{activity}/rebuild", c.rebuildActivity)
 	change("POST /account/released", c.releasedBuyers)
-	change("POST /tasks/group", c.decideGroup)
-	change("POST /tasks/{id}", c.decideTask)
+	change("POST /tasks/group", c.once(c.decideGroup, http.StatusInternalServerError)) // a refusal of some may follow a change of others
+	change("POST /tasks/{id}", c.once(c.decideTask, http.StatusInternalServerError))
 	change("POST /jobs/{name}", c.changeJob)
 	change("POST /mode", c.changeMode)
 	c.registerAPI(read, change)
@@ -154,6 +156,17 @@ func (c *Console) handle(h handler) http.Handler {
 		if err := h(w, r.WithContext(ctx)); err != nil {
 			c.fail(w, r, statusOf(err), err)
 		}
+	})
+}
+
+// detached lets a confirmed change finish although its browser or program has gone.
+func detached(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			r = r.WithContext(context.WithoutCancel(r.Context()))
+		}
+
+		next.ServeHTTP(w, r)
 	})
 }
 

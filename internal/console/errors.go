@@ -66,6 +66,7 @@ var refusals = []refusal{
 	{one(errPeriod), http.StatusBadRequest, "period", true},
 	{one(errLooksWrong), http.StatusConflict, "doubts", true},
 	{one(pgstore.ErrNotOperator), http.StatusConflict, "operator", true},
+	{isA[*sales.RefusedError], http.StatusConflict, "state", true},
 	{isA[*pgstore.VersionDiffersError], http.StatusConflict, "exists", false},
 	{isA[*sales.TimesError], http.StatusConflict, "times", false},
 
@@ -154,6 +155,7 @@ func statusOf(err error) int {
 type pageError struct {
 	Word, Detail, Field string
 	Rows                []texts.Text // the problems of a SKU list, or a shortfall of stock
+	Why                 texts.Text   // replaces the sentence
 }
 
 func describeError(err error) pageError {
@@ -171,6 +173,9 @@ func describeError(err error) pageError {
 	}
 	if short, is := errors.AsType[*approval.ShortfallError](err); is {
 		described.Rows = []texts.Text{short.Text()}
+	}
+	if refused, is := errors.AsType[*sales.RefusedError](err); is {
+		described.Why = refused.Why
 	}
 	return described
 }
@@ -195,7 +200,7 @@ func (c *Console) fail(w http.ResponseWriter, r *http.Request, status int, err e
 		c.Log.Warn("a console request failed", "path", r.URL.Path, "error", err)
 	}
 	if isAPI(r) {
-		writeJSON(w, status, failure{1, err.Error()})
+		writeJSON(w, status, failure{1, withRoutes(err.Error())})
 		return
 	}
 	c.render(w, r, status, "error", map[string]any{"Status": status, "Error": describeError(err), "Ways": c.waysOn(r)})

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -125,23 +127,38 @@ func (f *form) reason() string {
 // errLooksWrong refuses a change whose preview has found something, until the caller says force.
 var errLooksWrong = errors.New("nothing was changed; if you do mean it, add force")
 
-func refuseUnless(force bool, found []string) error {
+func refuseUnless(force bool, found []texts.Text) error {
 	if force || len(found) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s\n%w", strings.Join(found, "\n"), errLooksWrong)
+	return fmt.Errorf("%s\n%w", strings.Join(texts.InEnglish(found), "\n"), errLooksWrong)
 }
 
 // step is what a page with a preview shows beside the change itself.
 type step struct {
-	DryRun  bool
-	Problem *pageError
+	DryRun    bool
+	AlreadySo bool
+	Problem   *pageError
 
 	r *http.Request
 }
 
 // Typed returns a field as it was sent, so that the page can send it again.
 func (s *step) Typed(name string) string { return s.r.FormValue(name) }
+
+// previewAgain returns the form as it was sent, turned into a request for its preview.
+func (s *step) previewAgain() url.Values {
+	form := maps.Clone(s.r.Form)
+	for _, name := range []string{"language", "next", "action", "force", "ends_were", onceField} {
+		form.Del(name)
+	}
+	form.Set("dry_run", "true")
+
+	return form
+}
+
+// Page is the address of the change.
+func (s *step) Page() string { return s.r.URL.EscapedPath() }
 
 // Done reports whether the change was made.
 func (s *step) Done() bool { return !s.DryRun && s.Problem == nil }

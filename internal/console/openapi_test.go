@@ -94,7 +94,7 @@ func describeAPI(t *testing.T) object {
 		"security": []object{{"token": []string{}}},
 		"paths":    paths,
 		"components": object{"schemas": s.named, "responses": responses, "securitySchemes": object{"token": object{
-			"type": "http", "scheme": "bearer", "description": "The read token for GET, the change token for everything. A caller whom admin.trusted_proxy names needs none.",
+			"type": "http", "scheme": "bearer", "description": "The read token for GET and for /users/history, the change token for everything. A caller whom admin.trusted_proxy names needs none.",
 		}}},
 	}
 }
@@ -106,6 +106,28 @@ func (f field) schema() object {
 	if f.oneOf != nil {
 		schema["enum"] = f.oneOf
 	}
+	return schema
+}
+
+// bodySchema also allows the field's own JSON type.
+func (f field) bodySchema() object {
+	id := object{"type": []string{"string", "integer"}}
+	schema := f.schema()
+
+	switch f.name {
+	case "dry_run", "force", "allow_small", "total_raised", "lost":
+		schema["type"] = []string{"string", "boolean"}
+		if f.oneOf != nil {
+			schema["enum"] = []any{"true", "false", true, false}
+		}
+	case "activity", "version", "total", "units", "bucket", "buckets", "sku_column", "units_column", "id", "user_id":
+		schema["type"] = id["type"]
+	case "sku":
+		withUnits := object{"type": "object", "properties": object{"sku": id, "total": id}, "required": []string{"sku"}}
+		schema["type"] = []string{"string", "integer", "array"}
+		schema["items"] = object{"anyOf": []object{id, withUnits}}
+	}
+
 	return schema
 }
 
@@ -127,15 +149,19 @@ func (s *schemas) operation(r route, post bool) object {
 	for _, f := range r.query {
 		parameters = append(parameters, object{"name": f.name, "in": "query", "required": f.required, "schema": f.schema()})
 	}
-	if post {
+	if post && !r.onlyReads {
 		parameters = append(parameters, object{
 			"name": admin.ActorHeader, "in": "header", "required": true, "schema": object{"type": "string", "minLength": 1, "maxLength": 128},
 			"description": "Who makes the change, for the audit trail. Ignored if the trusted proxy names the caller.",
 		})
+	}
+	if post {
 		noPreview := optional(dryRunField.name, "This route has no preview, so it refuses any value but false or an empty one.")
-		properties, needed := object{noPreview.name: noPreview.schema()}, []string{} // a route with a preview has its own
+		properties := object{noPreview.name: noPreview.bodySchema()} // a route with a preview has its own
+		needed := []string{}
 		for _, f := range r.body {
-			if properties[f.name] = f.schema(); f.required {
+			properties[f.name] = f.bodySchema()
+			if f.required {
 				needed = append(needed, f.name)
 			}
 		}

@@ -159,7 +159,7 @@ func TestTheReadingRoleChangesNothingOnAnyRoute(t *testing.T) {
 	s := newShop(t, asOperator(t), trusting("127.0.0.1"))
 	_, task := s.orphan()
 	fill := strings.NewReplacer("{$}", "", "{activity}", s.spec.ActivityID, "{sku}", s.spec.SKUID, "{version}", "7", "{id}", strconv.FormatInt(task, 10), "{name}", "fencer")
-	changeNothing := []string{"POST /login", "POST /logout", "POST /language", "POST /reservations"}
+	changeNothing := []string{"POST /login", "POST /logout", "POST /language", "POST /reservations", "POST /api/v1/users/history"}
 	entries := func() (n int) {
 		if err := s.db.QueryRow(t.Context(), `SELECT count(*) FROM seckill.audit_log`).Scan(&n); err != nil {
 			t.Fatal(err)

@@ -76,25 +76,33 @@ func reads(t *testing.T, page string, parts ...string) {
 	}
 }
 
-// press sends the page's form that has a button of that value, with its hidden fields.
+// press sends the page's form that has a button of that value, with its hidden and filled fields.
 func (v *visitor) press(page, button, reason string) string {
+	v.s.t.Helper()
+	_, body, _ := v.post(v.formOf(page, button, reason))
+	return body
+}
+
+// formOf returns the address and the fields that [visitor.press] sends.
+func (v *visitor) formOf(page, button, reason string) (string, url.Values) {
 	v.s.t.Helper()
 	for _, form := range elements(page, "form") {
 		fields, pressed := url.Values{}, false
 		for n := range form.Descendants() {
 			chosen := n.Data == "button" && attribute(n, "value") == button
-			if pressed = pressed || chosen; chosen || attribute(n, "type") == "hidden" {
+			filled := n.Data == "input" && attribute(n, "type") == "" && attribute(n, "value") != "" && attribute(n, "name") != "reason"
+			pressed = pressed || chosen
+			if chosen || filled || attribute(n, "type") == "hidden" {
 				fields.Add(attribute(n, "name"), attribute(n, "value"))
 			}
 		}
 		if pressed {
 			fields.Add("reason", reason) // a hidden one comes first
-			_, body, _ := v.post(attribute(form, "action"), fields)
-			return body
+			return attribute(form, "action"), fields
 		}
 	}
 	v.s.t.Fatalf("no button %q in: %s", button, textOf(elements(page, "main")...))
-	return ""
+	return "", nil
 }
 
 func (v *visitor) search(id string) string {

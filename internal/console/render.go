@@ -3,10 +3,12 @@ package console
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"html/template"
 	"io"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"path"
 	"regexp"
 	"strings"
@@ -68,7 +70,21 @@ type page struct {
 	Changes bool   // the caller may change things
 	Done    string // what a change before this page has done
 	Data    any
+
+	Once   string     // see [onceField]
+	Resend url.Values // the posted form that shows this preview again
 }
+
+// previewPage is the data of a page whose form leads to a preview on the same page.
+type previewPage interface {
+	// again returns the address and the form that show the page again without changing anything. The form may be nil.
+	again() (path string, form url.Values)
+}
+
+var (
+	_ previewPage = (*creation)(nil)
+	_ previewPage = (*saleChange)(nil)
+)
 
 // modeFor reads the mode for a signed-in caller. It waits only briefly: the page may have waited for PostgreSQL
 // already.
@@ -85,11 +101,20 @@ func (c *Console) modeFor(r *http.Request, caller admin.Caller) mode.State {
 func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, name string, data any) {
 	caller := admin.CallerOf(r.Context())
 	words, changes := c.translatorOf(r), caller.Role >= admin.RoleChange
-	var body bytes.Buffer
-	err := c.pages[pageKey{name, words.lang, changes}].execute(&body, page{
+	p := page{
 		Name: name, Lang: words.lang, Path: c.pageOf(r), Caller: caller, Mode: c.modeFor(r, caller),
-		Now: time.Now().UTC(), Changes: changes, Done: c.takeDone(w, r, words), Data: data,
-	})
+		Now: time.Now().UTC(), Changes: changes, Done: c.takeDone(w, r, words), Data: data, Once: rand.Text(),
+	}
+
+	if preview, is := data.(previewPage); is {
+		w.Header().Set("Cache-Control", "private, no-cache") // a browser can go back to a posted page only if it may keep it
+		if r.Method == http.MethodPost {
+			p.Path, p.Resend = preview.again()
+		}
+	}
+
+	var body bytes.Buffer
+	err := c.pages[pageKey{name, words.lang, changes}].execute(&body, p)
 	if err != nil {
 		c.Log.Error("a page could not be written", "page", name, "error", err)
 		http.Error(w, "the page could not be written; the log says why", http.StatusInternalServerError)

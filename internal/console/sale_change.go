@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -30,8 +31,11 @@ type saleChange struct {
 	OnlyLost bool // of a closing: only the buckets that Redis has lost
 	Ready    bool // the preview has found nothing against it
 
-	Plans []sales.Rescheduled
-	Slips []string
+	Plans    []sales.Rescheduled
+	Slips    []texts.Text
+	Warnings []string
+	// Retyped means that times were confirmed which the preview did not show, so this is their preview.
+	Retyped bool
 }
 
 // changeSales previews a change on GET or with dry_run, and makes it on POST.
@@ -42,12 +46,34 @@ func (c *Console) changeSales(action string) handler {
 		switch {
 		case statusOf(err) == http.StatusNotFound:
 			return err
-		case err == nil && !d.DryRun && action != "reschedule": // new times are shown beside the old ones
-			return c.seeOther(w, r, d.Back(), action)
+		case err == nil && !d.DryRun && action != "reschedule" && !d.NothingResumed(): // those two need more than a sentence
+			return c.seeOther(w, r, d.Back(), d.result())
 		}
 		c.render(w, r, d.fail(err), "change", d)
 		return nil
 	}
+}
+
+// result selects the word done_NAME.
+func (d *saleChange) result() string {
+	if d.AlreadySo {
+		return "already"
+	}
+
+	return d.Action
+}
+
+// NothingResumed reports whether a resume finds only sales that it leaves out, or that are not paused.
+func (d *saleChange) NothingResumed() bool {
+	return d.Action == "resume" && d.AlreadySo && len(d.LeftOut) > 0
+}
+
+func (d *saleChange) again() (string, url.Values) {
+	if d.Done() {
+		return d.Back(), nil
+	}
+
+	return d.Page(), d.previewAgain()
 }
 
 // applyChange reads the form, and calls the action that it names.
@@ -94,7 +120,8 @@ func (c *Console) applyState(r *http.Request, d *saleChange) error {
 		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: actorOf(r), Reason: reason, DryRun: d.DryRun, Review: review},
 	})
 	d.Chosen = change.Chosen
-	d.Slips = change.Warnings
+	d.Warnings = change.Warnings
+	d.AlreadySo = err == nil && change.AlreadySo
 	if err != nil || d.DryRun {
 		return err
 	}
@@ -163,6 +190,12 @@ func (c *Console) applyTimes(f *form, d *saleChange) error {
 		return f.err
 	}
 
+	d.Retyped = !d.DryRun && f.r.PostForm.Has("previewed") && f.text("previewed") != d.TypedTimes()
+	d.DryRun = d.DryRun || d.Retyped
+	if d.DryRun && !isAPI(f.r) { // the form of a new preview still has that of the last
+		times.EndsWere = ""
+	}
+
 	reason, reasonErr := reasonOf(f.r)
 	review := func(preview sales.ScheduleChange) error {
 		d.Slips = sales.SlipsOf(preview.Plans)
@@ -185,13 +218,34 @@ func (c *Console) applyTimes(f *form, d *saleChange) error {
 	})
 	d.Chosen = change.Chosen
 	d.Plans = change.Plans
-	d.Slips = append(d.Slips, change.Warnings...)
+	d.Warnings = change.Warnings
+	// To a form that is sent twice, its own change is no news.
+	d.AlreadySo = err == nil && change.AlreadySo() && (isAPI(f.r) || !slices.ContainsFunc(d.Plans, moves))
 
 	return err
 }
 
-// Page is the address of the change.
-func (d *saleChange) Page() string { return d.r.URL.EscapedPath() }
+func moves(p sales.Rescheduled) bool {
+	return !p.Before.StartsAt.Equal(p.After.StartsAt) || !p.Before.EndsAt.Equal(p.After.EndsAt)
+}
+
+// TypedTimes tells whether a form is confirmed with the times of its preview.
+func (d *saleChange) TypedTimes() string {
+	return fmt.Sprintf("%q", []string{d.Typed("starts"), d.Typed("ends"), d.Typed("longer_by")})
+}
+
+// warningsForAPI lists everything that the page would warn of.
+func (d *saleChange) warningsForAPI() []string {
+	all := slices.Concat(texts.InEnglish(d.Slips), d.Warnings)
+	if d.NothingResumed() {
+		all = append(all, texts.Say("change.nothing_resumed").EN)
+	}
+	for _, p := range d.Lifted {
+		all = append(all, texts.Say("resume.lifts", "sku", p.SKUID, "why", p.Why).EN)
+	}
+
+	return allWithRoutes(all)
+}
 
 // Back is the page that shows the sales. For the version on sale, that is the whole campaign's.
 func (d *saleChange) Back() string {
@@ -244,6 +298,7 @@ func (d *saleChange) Timings() [][]sales.Rescheduled {
 type closing struct {
 	Schema    int   `json:"schema"`
 	DryRun    bool  `json:"dry_run"`
+	AlreadySo bool  `json:"already_so"`
 	Available int64 `json:"available"`      // units that stay unsold
 	Undecided int64 `json:"undecided"`      // reservations that the daemon still settles
 	Unread    int   `json:"unread_buckets"` // they are in neither number
@@ -274,24 +329,25 @@ func (c *Console) apiChange(action string, answer func(*saleChange) any) handler
 
 func closingOf(d *saleChange) any {
 	sum := d.Sum()
-	return closing{1, d.DryRun, sum.Available, sum.Undecided, sum.Unread}
+	return closing{1, d.DryRun, d.AlreadySo, sum.Available, sum.Undecided, sum.Unread}
 }
 
 func rescheduledOf(d *saleChange) any {
 	answer := apitypes.OfRescheduled(d.Plans[0], d.DryRun)
-	answer.Warnings = d.Slips
+	answer.Warnings = d.warningsForAPI()
 	return answer
 }
 
 // activityChange is a change of an activity's sales in JSON.
 type activityChange struct {
-	Schema   int           `json:"schema"`
-	DryRun   bool          `json:"dry_run"`
-	Version  int64         `json:"activity_version"`
-	Sales    []changedSale `json:"sales"`
-	LeftOut  []leftOutSale `json:"left_out"`
-	EndsWere string        `json:"ends_were,omitempty"` // of a preview of new times
-	Warnings []string      `json:"warnings,omitempty"`
+	Schema    int           `json:"schema"`
+	DryRun    bool          `json:"dry_run"`
+	AlreadySo bool          `json:"already_so"` // of every sale that is not left out
+	Version   int64         `json:"activity_version"`
+	Sales     []changedSale `json:"sales"`
+	LeftOut   []leftOutSale `json:"left_out"`
+	EndsWere  string        `json:"ends_were,omitempty"` // of a preview of new times
+	Warnings  []string      `json:"warnings,omitempty"`
 }
 
 // changedSale has the numbers from just before the change, and the times after it.
@@ -310,9 +366,8 @@ type leftOutSale struct {
 }
 
 func activityChangeOf(d *saleChange) any {
-	answer := activityChange{Schema: 1, DryRun: d.DryRun, Version: d.Version, Sales: []changedSale{}, LeftOut: []leftOutSale{}, Warnings: d.Slips}
-	for _, p := range d.Lifted {
-		answer.Warnings = append(answer.Warnings, texts.Say("resume.lifts", "sku", p.SKUID, "why", p.Why).EN)
+	answer := activityChange{
+		Schema: 1, DryRun: d.DryRun, AlreadySo: d.AlreadySo, Version: d.Version, Sales: []changedSale{}, LeftOut: []leftOutSale{}, Warnings: d.warningsForAPI(),
 	}
 	for i, s := range d.Sales {
 		after := s.Version
@@ -322,7 +377,7 @@ func activityChangeOf(d *saleChange) any {
 		answer.Sales = append(answer.Sales, changedSale{s.SKUID, s.Available(), s.Undecided(), s.Unread(), after.StartsAt.UTC(), after.EndsAt.UTC()})
 	}
 	for _, l := range d.LeftOut {
-		answer.LeftOut = append(answer.LeftOut, leftOutSale{l.SKUID, l.Why.EN})
+		answer.LeftOut = append(answer.LeftOut, leftOutSale{l.SKUID, withRoutes(l.Why.EN)})
 	}
 	if d.Plans != nil && d.DryRun {
 		answer.EndsWere = d.EndsWere()

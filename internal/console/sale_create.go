@@ -2,33 +2,48 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/report/apitypes"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stock/sales/skulist"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // creation is a new version: its form, its preview, or its result.
 type creation struct {
 	step
-	sales.Creation
+	Result sales.Creation
 
-	Specs []sales.Spec // one for each SKU
-	Force bool
-	List  skulist.List
+	Replaces string       // the activity whose campaign is replaced; empty for a creation
+	Specs    []sales.Spec // one for each SKU
+	Force    bool
+	List     skulist.List
+
+	reason string
 }
 
 // Doubts are what needs a second confirmation.
-func (d *creation) Doubts() []string { return slices.Concat(d.Mistakes, d.Slips) }
+func (d *creation) Doubts() []texts.Text { return slices.Concat(d.Result.Mistakes, d.Result.Slips) }
+
+func (d *creation) again() (string, url.Values) {
+	if d.Done() {
+		return activityPath(d.Specs[0].ActivityID), nil
+	}
+
+	return d.Page(), d.previewAgain()
+}
 
 // OffersAlike groups the SKUs whose buyers will see the same.
 func (d *creation) OffersAlike() [][]sales.Offer {
-	return groupBy(d.Offers, func(o sales.Offer) string {
+	return groupBy(d.Result.Offers, func(o sales.Offer) string {
 		return fmt.Sprint(o.Version.Version, o.Before, o.After, o.StartsAt.Unix(), o.EndsAt.Unix())
 	})
 }
@@ -41,29 +56,67 @@ func (d *creation) Units(offers []sales.Offer) (units int64) {
 	return units
 }
 
-// create shows the form and its preview on GET or with dry_run, and creates the version on POST. A form that is sent twice creates it once.
+// create shows the form and its preview on GET or with dry_run, and creates or replaces the version on POST.
 func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
-	data, status := &creation{step: step{DryRun: true, r: r}}, http.StatusOK
-	if r.Method == http.MethodPost || r.URL.Query().Has("total") {
+	data := &creation{step: step{DryRun: true, r: r}, Replaces: r.PathValue("activity")}
+	status := http.StatusOK
+
+	switch {
+	case r.Method == http.MethodPost || r.URL.Query().Has("total"):
 		status = data.fail(c.applyCreation(r, data))
+	case data.Replaces != "":
+		if err := c.fillWithCampaign(r); err != nil {
+			return err
+		}
 	}
+
 	c.render(w, r, status, "create", data)
+
+	return nil
+}
+
+// fillWithCampaign puts the current version's list into the form.
+func (c *Console) fillWithCampaign(r *http.Request) error {
+	version, open, err := c.manager().Campaign(r.Context(), r.PathValue("activity"))
+	if err != nil {
+		return err
+	}
+
+	r.Form = url.Values{"version": {fmt.Sprint(version)}}
+	if len(open) == 0 {
+		return nil
+	}
+
+	var list skulist.List
+	for _, v := range open {
+		list.Items = append(list.Items, skulist.Item{SKU: v.SKUID, Units: v.Total, HasUnits: true})
+	}
+
+	r.Form.Set("sku", list.Text())
+	r.Form.Set("buckets", fmt.Sprint(open[0].Buckets))
+	r.Form.Set("starts", open[0].StartsAt.In(readersZone(r)).Format(time.RFC3339Nano))
+	r.Form.Set("ends", open[0].EndsAt.In(readersZone(r)).Format(time.RFC3339Nano))
+
 	return nil
 }
 
 func (c *Console) apiCreate(w http.ResponseWriter, r *http.Request) error {
-	var data creation
+	data := creation{Replaces: r.PathValue("activity")}
 	if err := c.applyCreation(r, &data); err != nil {
 		return err
 	}
-	answer := apitypes.OfCreation(data.Preview, data.List, data.DryRun)
-	answer.Warnings = data.Warnings
-	for _, note := range slices.Concat(data.List.Notes, data.ListWarnings(), data.Omitted.Warnings(), data.Unready) {
-		answer.Warnings = append(answer.Warnings, note.EN)
-	}
+
+	notes := slices.Concat(data.List.Notes, data.ListWarnings(), data.Result.Omitted.Warnings(), data.Result.Unready)
+	answer := apitypes.OfCreation(data.Result, data.List, data.DryRun)
+	answer.Mistakes = allWithRoutes(answer.Mistakes)
+	answer.Warnings = allWithRoutes(slices.Concat(data.Result.Warnings, texts.InEnglish(notes)))
 	writeJSON(w, http.StatusOK, answer)
+
 	return nil
 }
+
+// creationLimit replaces [pageLimit] for a confirmed creation, which finishes even if nobody gets its answer.
+const creationLimit = 10 * time.Minute
 
 // applyCreation reads the form and creates its versions. A request cannot be prompted, so slips need force too.
 func (c *Console) applyCreation(r *http.Request, d *creation) (err error) {
@@ -71,17 +124,34 @@ func (c *Console) applyCreation(r *http.Request, d *creation) (err error) {
 		return err
 	}
 
-	review := func(preview sales.Creation) error { return refuseUnless(d.Force || d.DryRun, preview.Slips) }
+	action := c.manager().Create
+	if d.Replaces != "" {
+		action = c.manager().Replace
+	}
 
-	d.Creation, err = c.manager().Create(r.Context(), sales.CreateRequest{
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), creationLimit)
+	defer cancel()
+	keepGoing := context.AfterFunc(r.Context(), cancel) // until the review, the request's own limit holds
+
+	review := func(preview sales.Creation) error {
+		keepGoing()
+		return refuseUnless(d.Force || d.DryRun, preview.Slips)
+	}
+
+	d.Result, err = action(ctx, sales.CreateRequest{
 		Specs: d.Specs, Force: d.Force,
-		FromList:      len(d.List.Columns) > 0, // a single id is meant as an addition
-		ActionOptions: sales.ActionOptions[sales.Creation]{Actor: actorOf(r), DryRun: d.DryRun, Review: review},
+		FromList:      len(d.List.Columns) > 0 || len(d.Specs) > 1, // a single id is meant as an addition
+		ActionOptions: sales.ActionOptions[sales.Creation]{Actor: actorOf(r), Reason: d.reason, DryRun: d.DryRun, Review: review},
 	})
 	if errors.Is(err, sales.ErrMistakes) {
 		return refuseUnless(false, d.Doubts())
 	}
-	d.Warnings = append(d.Warnings, d.DurabilityWarnings...)
+	if errors.Is(err, context.Canceled) {
+		err = errors.Join(r.Context().Err(), err)
+	}
+
+	d.AlreadySo = err == nil && d.Result.AlreadySo
+	d.Result.Warnings = append(d.Result.Warnings, d.Result.LateWarnings...)
 
 	return err
 }
@@ -91,13 +161,17 @@ const mostSKUsAtOnce = 1000
 
 func (d *creation) read(f *form) error {
 	d.DryRun, d.Force = f.dryRun(), f.flag("force")
-	f.check("activity", nil, reservation.ValidateSaleID(f.text("activity")))
+	d.reason = f.text("reason")
+	f.check("reason", nil, texts.CheckTyped("reason", d.reason))
+
+	activityID := cmp.Or(d.Replaces, f.text("activity"))
+	f.check("activity", nil, reservation.ValidateSaleID(activityID))
 	common := sales.Spec{
-		ActivityID: f.text("activity"), Version: f.number("version", ""), Buckets: f.number("buckets", "1"), AllowSmall: f.flag("allow_small"),
-		Retention: cmp.Or(f.duration("retention"), sales.DefaultRetention),
+		ActivityID: activityID, Version: f.number("version", "1"), VersionOmitted: f.text("version") == "",
+		Buckets: f.number("buckets", "1"), AllowSmall: f.flag("allow_small"), Retention: cmp.Or(f.duration("retention"), sales.DefaultRetention),
 	}
-	starts, ends := neededInstant(f, "starts"), neededInstant(f, "ends")
-	common.StartsAt, common.StartsRelative, common.EndsAt, common.EndsRelative = starts.At, starts.Relative, ends.At, ends.Relative
+	common.TakeTimes(neededInstant(f, "starts"), neededInstant(f, "ends"))
+
 	d.List = readSKUs(f)
 	if f.err != nil {
 		return f.err

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stock/sales/skulist"
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -16,8 +15,35 @@ import (
 // mostCarried is the size of a list that fits into a request together with the form's other fields.
 const mostCarried = skulist.MaxBytes - 16<<10
 
-// readSKUs reads the uploaded file, or else the pasted text. SKUs without units get those of the field "total".
+// readSKUs reads the list. SKUs without units get those of the field "total".
 func readSKUs(f *form) skulist.List {
+	var list skulist.List
+	if items, isArray := f.r.Context().Value(skuArrayKey{}).([]skulist.Item); isArray {
+		list.Items = items
+		f.check("sku", nil, checkLength(list))
+	} else {
+		list = readSheet(f)
+	}
+
+	var fallback *int64
+	if f.text("total") != "" && slices.ContainsFunc(list.Items, func(item skulist.Item) bool { return !item.HasUnits }) {
+		fallback = new(f.number("total", ""))
+	}
+	f.check("total", nil, list.FillUnits(fallback))
+
+	return list
+}
+
+func checkLength(list skulist.List) error {
+	if len(list.Items) > mostSKUsAtOnce {
+		return fmt.Errorf("name 1 to %d SKUs at a time; the command line takes more", mostSKUsAtOnce)
+	}
+
+	return nil
+}
+
+// readSheet reads the uploaded file, or else the pasted text.
+func readSheet(f *form) skulist.List {
 	field := "sku"
 	var in io.Reader = strings.NewReader(f.r.FormValue(field)) // untrimmed: an outer tab is an empty cell
 	if upload, _, err := f.r.FormFile("file"); err == nil {
@@ -29,9 +55,7 @@ func readSKUs(f *form) skulist.List {
 	f.check("encoding", nil, encoding.Set(cmp.Or(f.text("encoding"), string(skulist.UTF8))))
 
 	list, err := skulist.Read(in, encoding, skulist.Choice{SKU: f.text("sku_column"), Units: f.text("units_column")})
-	if len(list.Items) > mostSKUsAtOnce {
-		err = fmt.Errorf("name 1 to %d SKUs; `reconciler scope create --file` takes more", mostSKUsAtOnce)
-	}
+	err = cmp.Or(checkLength(list), err)
 	if field == "file" {
 		carryUpload(f, list)
 	}
@@ -45,11 +69,6 @@ func readSKUs(f *form) skulist.List {
 	}
 	f.check(field, nil, err)
 
-	var fallback *int64
-	if f.text("total") != "" && slices.ContainsFunc(list.Items, func(item skulist.Item) bool { return !item.HasUnits }) {
-		fallback = new(f.number("total", ""))
-	}
-	f.check("total", nil, list.FillUnits(fallback))
 	return list
 }
 
@@ -70,7 +89,7 @@ func carryUpload(f *form, list skulist.List) {
 
 // ListWarnings are the reasons to check the SKU list.
 func (d *creation) ListWarnings() []texts.Text {
-	return slices.DeleteFunc(slices.Concat([]texts.Text{d.List.Doubt}, d.List.Warnings, sales.DottedIDs(d.Specs)), texts.Text.IsZero)
+	return slices.DeleteFunc(slices.Concat([]texts.Text{d.List.Doubt}, d.List.Warnings, d.Result.Cautions), texts.Text.IsZero)
 }
 
 // columnPicker is a drop-down list of columns. Its name selects the word label_NAME.

@@ -39,7 +39,7 @@ func TestASaleIsCreatedAfterItsPreview(t *testing.T) {
 		{newSale(s, "milk", "7").with("starts", "+3h"), 400, "not after the start"},
 		{newSale(s, "milk", "7").with("buckets", "99999999999"), 400, "buckets:"},
 		{newSale(s, "<b>:", "7"), 400, `line 1, SKU "<b>:"`},
-		{newSale(s, "bread", "7").with("total", "301"), 409, "This version already exists"},
+		{newSale(s, "bread", "7").with("total", "301"), 409, "already exists with other values"},
 	} {
 		status, page, _ := v.get(c.form.page())
 		if reads(t, page, c.says); status != c.status || strings.Contains(page, `value="create"`) || !strings.Contains(page, `value="`+c.form["total"]+`"`) {

@@ -80,7 +80,12 @@ func (c *Console) language(w http.ResponseWriter, r *http.Request) {
 		Name: languageCookie, Value: r.PostFormValue("language"), Path: c.Auth.CookiePath(), MaxAge: int((365 * 24 * time.Hour).Seconds()),
 		HttpOnly: true, SameSite: http.SameSiteLaxMode,
 	})
-	http.Redirect(w, r, localPath(r.PostFormValue("next")), http.StatusSeeOther) //nolint:gosec,nolintlint // localPath leads nowhere else
+
+	status := http.StatusSeeOther
+	if r.PostFormValue("dry_run") == "true" { // the form has the fields of a preview, and is posted on to its page
+		status = http.StatusTemporaryRedirect
+	}
+	http.Redirect(w, r, localPath(r.PostFormValue("next")), status) //nolint:gosec,nolintlint // localPath leads nowhere else
 }
 
 // localPath replaces a link to another site by "/".

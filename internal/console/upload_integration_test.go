@@ -74,7 +74,7 @@ func TestColumnsAreChosenAndCorrectionsNamed(t *testing.T) {
 	reads(t, page, "Change applied", `2 SKUs from column "商品编号", with a total of 150 units from column "限量"`, "cannot sell b.5", "stays in the sale: sku")
 
 	api.answers("/scopes", newSale(s, sheet, "7"), http.StatusBadRequest, "units_column")
-	api.answers("/scopes", newSale(s, sheet, "7").with("units_column", "4"), http.StatusOK, "total_units:150", "units_column:限量", "--sku sku --version 7")
+	api.answers("/scopes", newSale(s, sheet, "7").with("units_column", "4"), http.StatusOK, "total_units:150", "units_column:限量", `"sku":["sku"]`)
 	api.answers("/scopes", newSale(s, "SKU,Qty,Points\na,100,3", "7"), http.StatusOK, `could also be in "Points"`)
 
 	reads(t, v.press(v.press(page, "close", ""), "close", "removed"), "The sale is closed")

@@ -14,15 +14,16 @@ import (
 
 // changeVersion holds, pauses, resumes or closes a version's buckets.
 func (c *Console) changeVersion(w http.ResponseWriter, r *http.Request) error {
-	id, err := c.applyToVersion(r)
+	d := &saleChange{Action: r.PostFormValue("action"), Single: true}
+	id, err := c.applyToVersion(r, d)
 	if err != nil {
 		return err
 	}
-	return c.seeOther(w, r, cmp.Or(r.PostFormValue("next"), versionPath(id)), r.PostFormValue("action"))
+	return c.seeOther(w, r, cmp.Or(r.PostFormValue("next"), versionPath(id)), d.result())
 }
 
 // applyToVersion changes all buckets of the version, or the one that the form names.
-func (c *Console) applyToVersion(r *http.Request) (reservation.VersionID, error) {
+func (c *Console) applyToVersion(r *http.Request, d *saleChange) (reservation.VersionID, error) {
 	id, err := versionOf(r)
 	if err != nil {
 		return id, err
@@ -36,14 +37,13 @@ func (c *Console) applyToVersion(r *http.Request) (reservation.VersionID, error)
 		selected.Bucket = &bucket
 	}
 
-	action := r.PostFormValue("action")
-	if action == "hold" || action == "unhold" {
-		return id, c.holdSelection(r, pgstore.ScopeFilter{Selection: selected}, action)
+	if d.Action == "hold" || d.Action == "unhold" {
+		return id, c.holdSelection(r, pgstore.ScopeFilter{Selection: selected}, d.Action)
 	}
 
-	choice := sales.Choice{ActivityID: id.ActivityID, SKUs: []string{id.SKUID}, Version: &id.Version, Bucket: selected.Bucket}
+	d.Choice = sales.Choice{ActivityID: id.ActivityID, SKUs: []string{id.SKUID}, Version: &id.Version, Bucket: selected.Bucket}
 
-	return id, c.applyState(r, &saleChange{Action: action, Choice: choice, Single: true})
+	return id, c.applyState(r, d)
 }
 
 // changeActivity holds all scopes of an activity, or lets go of them.

@@ -80,6 +80,27 @@ func Sentences(parts ...Text) Text { return join(Text{" ", ""}, parts) }
 // Clauses joins the parts with semicolons and skips empty ones.
 func Clauses(parts ...Text) Text { return join(Text{"; ", "；"}, parts) }
 
+// List joins the parts with commas.
+func List(parts ...Text) Text { return join(Text{", ", "、"}, parts) }
+
+// SomeOf lists the first twenty names.
+func SomeOf(names []string) string {
+	const maxNamed = 20
+	if len(names) > maxNamed {
+		names = append(names[:maxNamed:maxNamed], "…")
+	}
+
+	return strings.Join(names, ", ")
+}
+
+// InEnglish returns the texts as logs, errors and JSON have them.
+func InEnglish(all []Text) (english []string) {
+	for _, t := range all {
+		english = append(english, t.EN)
+	}
+	return english
+}
+
 func join(separator Text, parts []Text) Text {
 	var en, zh []string
 	for _, part := range parts {

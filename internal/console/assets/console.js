@@ -37,12 +37,29 @@
     if (target.matches(".picked [type=datetime-local]") && target.value) target.parentElement.querySelector("input").value = target.value.replace("T", " ");
   });
 
+  // What was typed or ticked, and not sent yet, survives a switch of the language. A search may hold a user id.
+  const fields = () => [...document.querySelectorAll("main form:not(.search) :is(input:not([type=hidden],[type=password],[type=file]),textarea)")];
+  const edited = (field) => field.type === "checkbox" ? field.checked !== field.defaultChecked : field.value !== field.defaultValue;
+  const nameOf = (field) => field.type === "checkbox" ? `${field.name}=${field.value}` : field.id;
+  document.querySelector("#language").addEventListener("submit", () => {
+    const unsent = fields().filter((field) => field.name && edited(field)).map((field) => [nameOf(field), field.type === "checkbox" ? field.checked : field.value]);
+    sessionStorage.setItem("unsent", JSON.stringify(unsent));
+  });
+  const unsent = new Map(JSON.parse(sessionStorage.getItem("unsent") ?? "[]"));
+  sessionStorage.removeItem("unsent");
+  for (const field of fields().filter((field) => unsent.has(nameOf(field)))) field[field.type === "checkbox" ? "checked" : "value"] = unsent.get(nameOf(field));
+
   // A preview cannot be confirmed once its columns or values have changed. A file replaces the text, which may be large.
+  const outdatePreview = () => document.querySelector("#confirm button")?.setAttribute("disabled", "");
   document.addEventListener("change", ({ target }) => {
     if (target.form?.id !== "describe") return;
-    document.querySelector("#confirm button")?.setAttribute("disabled", "");
+    outdatePreview();
     if (target.files?.length) target.form.elements.sku.value = "";
   });
+  // After Back, the browser fills in the fields without an event, and only once the page is shown.
+  addEventListener("pageshow", () => setTimeout(() => {
+    if (fields().some((field) => field.form.id === "describe" && field.name && edited(field))) outdatePreview();
+  }));
 
   document.addEventListener("keydown", (event) => {
     const search = document.querySelector("#search");

@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
 )
 
 // Offer is a version whose buyers a creation affects.
@@ -27,12 +28,14 @@ type Offer struct {
 
 // Creation is what the creation of a version does to buyers, in JSON.
 type Creation struct {
-	Schema   int      `json:"schema"`
-	DryRun   bool     `json:"dry_run"`
-	Versions []Offer  `json:"versions"`
-	Mistakes []string `json:"mistakes"`
-	Warnings []string `json:"warnings,omitempty"` // the command prints them to standard error
-	List     *SKUList `json:"list,omitempty"`
+	Schema    int      `json:"schema"`
+	DryRun    bool     `json:"dry_run"`
+	AlreadySo bool     `json:"already_so"` // the versions existed as described
+	Versions  []Offer  `json:"versions"`
+	Changes   []string `json:"changes,omitempty"` // of a replacement
+	Mistakes  []string `json:"mistakes"`
+	Warnings  []string `json:"warnings,omitempty"` // the command prints them to standard error
+	List      *SKUList `json:"list,omitempty"`
 }
 
 // SKUList says how a SKU list was read. A column is named by its header, or else by its position.
@@ -51,8 +54,11 @@ func OfSKUList(l skulist.List) *SKUList {
 }
 
 // OfCreation converts a preview.
-func OfCreation(p sales.Preview, list skulist.List, dryRun bool) Creation {
-	c := Creation{Schema: 1, DryRun: dryRun, Mistakes: NonNil(slices.Concat(p.Mistakes, p.Slips)), List: OfSKUList(list)}
+func OfCreation(p sales.Creation, list skulist.List, dryRun bool) Creation {
+	c := Creation{
+		Schema: 1, DryRun: dryRun, AlreadySo: p.AlreadySo, Changes: texts.InEnglish(p.Changes),
+		Mistakes: NonNil(texts.InEnglish(slices.Concat(p.Mistakes, p.Slips))), List: OfSKUList(list),
+	}
 	for _, o := range p.Offers {
 		v := o.Version
 		c.Versions = append(c.Versions, Offer{v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, v.StartsAt.UTC(), v.EndsAt.UTC(), o.Before, o.After})
@@ -64,6 +70,7 @@ func OfCreation(p sales.Preview, list skulist.List, dryRun bool) Creation {
 type Rescheduled struct {
 	Schema          int       `json:"schema"`
 	DryRun          bool      `json:"dry_run"`
+	AlreadySo       bool      `json:"already_so"`
 	ActivityID      string    `json:"activity_id"`
 	SKUID           string    `json:"sku_id"`
 	ActivityVersion int64     `json:"activity_version"`
@@ -77,7 +84,10 @@ type Rescheduled struct {
 // OfRescheduled converts a change of times.
 func OfRescheduled(plan sales.Rescheduled, dryRun bool) Rescheduled {
 	before, after := plan.Before, plan.After
-	return Rescheduled{1, dryRun, after.ActivityID, after.SKUID, after.Version, after.StartsAt, after.EndsAt, before.StartsAt, before.EndsAt, plan.Slips}
+	return Rescheduled{
+		1, dryRun, plan.AlreadySo, after.ActivityID, after.SKUID, after.Version,
+		after.StartsAt, after.EndsAt, before.StartsAt, before.EndsAt, texts.InEnglish(plan.Slips),
+	}
 }
 
 // Adjusted is a change of stock in JSON.

@@ -10,6 +10,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 	Ready     = "ready"
 	NotReady  = "not_ready"
 	Unchecked = "unchecked"
-	Skipped   = "skipped" // the shop has chosen to do without the check, so the activity can still be ready
+	Skipped   = "skipped" // only a note, as where the shop has chosen to do without the check, so the activity can still be ready
 )
 
 // The checks.
@@ -34,6 +35,7 @@ const (
 	Mode      = "mode"
 	Consumer  = "consumer"
 	Gateway   = "gateway"
+	Quota     = "quota"
 )
 
 // Report is the readiness of one activity.
@@ -60,9 +62,9 @@ func Judge(sales []Sale, stock Stock, services *Services) Report {
 	superseded := slices.DeleteFunc(slices.Clone(sales), func(s Sale) bool { return !s.Superseded() })
 	selling := slices.DeleteFunc(slices.Clone(sales), Sale.Superseded)
 
-	findings := slices.Concat(judgeVersions(superseded), stock.judge(selling), judgeBuckets(selling))
+	findings := slices.Concat(judgeVersions(superseded), stock.judge(selling), judgeBuckets(selling), stock.noteEmpty(selling))
 	if services != nil {
-		findings = slices.Concat(findings, services.judgeMode(), services.judgeConsumer(), services.judgeGateways())
+		findings = slices.Concat(findings, services.judgeMode(), services.judgeConsumer(), services.judgeGateways(), services.judgeIDs(selling))
 	}
 
 	report := Report{ActivityID: sales[0].ActivityID, StartsAt: sales[0].StartsAt, State: Ready, Findings: findings}
@@ -150,6 +152,10 @@ func (k Stock) judgeRows(sales []Sale) (all []Finding) {
 			short.figures = fmt.Sprintf(" (%d < %d)", free, s.units)
 			all = append(all, short)
 		case found, s.planned && k.reference: // the creation adds the row to shop.stock
+		case k.misspelled[s.VersionID].Typed != "":
+			wrong := k.misspelled[s.VersionID]
+			step := texts.Say("ready.misspelled_step", "row", wrong.InShop, "flags", texts.VersionFlags(s.VersionID))
+			all = append(all, s.finding(StockRow, NotReady, texts.Say("ready.misspelled", "typed", wrong.Typed, "row", wrong.InShop), step))
 		case k.dismissed[s.VersionID]:
 			all = append(all, s.finding(StockRow, Skipped, texts.Say("ready.dismissed"), texts.Text{}))
 		case s.rolledInto && !k.reference: // a capped row and an empty shared one look alike
@@ -160,6 +166,22 @@ func (k Stock) judgeRows(sales []Sale) (all []Finding) {
 	}
 
 	return all
+}
+
+// noteEmpty names the SKUs that were given no units. A shop may mean to add them later.
+func (k Stock) noteEmpty(sales []Sale) []Finding {
+	var skus []string
+	for _, s := range sales {
+		if !s.Started && s.obstacle == "" && s.units+k.takenUnasked[s.VersionID] == 0 {
+			skus = append(skus, s.SKUID)
+		}
+	}
+
+	if len(skus) == 0 {
+		return nil
+	}
+
+	return []Finding{{Check: Quota, State: Skipped, Title: texts.Say("ready.no_units", "n", len(skus), "skus", texts.SomeOf(skus))}}
 }
 
 func judgeBuckets(sales []Sale) (all []Finding) {
@@ -204,11 +226,45 @@ func (s *Services) judgeConsumer() []Finding {
 
 func (s *Services) judgeGateways() []Finding {
 	switch {
-	case s.gatewaysReporting > 0, !s.usesGateways:
+	case s.gatewaysReporting > 0:
+		return nil
+	case !s.usesGateways && !s.gatewaysEverReported:
+		return []Finding{{Check: Gateway, State: Skipped, Title: texts.Say("ready.never_reported")}}
+	case !s.usesGateways:
 		return nil
 	case s.gatewaysErr != nil:
 		return unchecked(Gateway, texts.Say("ready.gateways_unread"))
 	default:
 		return failed(Gateway, texts.Say("ready.no_gateway"), texts.Say("ready.no_gateway_step"))
 	}
+}
+
+func (s *Services) judgeIDs(sales []Sale) []Finding {
+	versions := make([]reservation.VersionID, len(sales))
+	for i, sale := range sales {
+		versions[i] = sale.VersionID
+	}
+
+	ids := RefusedByGateways(versions)
+	if ids == "" || !s.usesGateways || !s.gatewaysEverReported {
+		return nil
+	}
+
+	return failed(Gateway, texts.Say("ready.refused_id", "ids", ids), texts.Say("ready.refused_id_step"))
+}
+
+// RefusedByGateways lists the ids that the data contract allows, but that the gateway service, reserve.lua and the
+// clients reject. It is empty if there are none.
+func RefusedByGateways(versions []reservation.VersionID) string {
+	var refused []string
+	for _, v := range versions {
+		for _, id := range []string{v.ActivityID, v.SKUID} {
+			if reservation.ValidateID(id) != nil {
+				refused = append(refused, id)
+			}
+		}
+	}
+	slices.Sort(refused)
+
+	return texts.SomeOf(slices.Compact(refused))
 }

@@ -26,7 +26,7 @@ type shop struct {
 }
 
 func newShop() *shop {
-	s := &shop{now: time.Now(), services: Services{mode: mode.State{Configured: config.ModeAct}, group: worker.Group{Online: 1}}}
+	s := &shop{now: time.Now(), services: Services{mode: mode.State{Configured: config.ModeAct}, group: worker.Group{Online: 1}, gatewaysEverReported: true}}
 	s.showRow(10, 1, 2)
 	s.create(version(1), 2, 4)
 
@@ -86,6 +86,21 @@ func TestJudge(t *testing.T) {
 	}{
 		{"a shared row", "ready", func(*shop) {}},
 		{"its own row", "ready", func(s *shop) { s.showRow(10, 1) }},
+		{"no gateway has ever reported", "ready gateway", func(s *shop) { s.services.gatewaysEverReported = false }},
+		{"a quota of 0", "ready quota", func(s *shop) {
+			s.buckets[0].Redis.Initial = 0
+			s.buckets[0].Redis.Available = 0
+		}},
+		{"a dot, and gateways of the shop's own", "ready stock_row", func(s *shop) {
+			s.stock = Stock{}
+			s.buckets[0].Scope.ActivityID = "11.11"
+		}},
+		{"a dot, and the gateway service", "not_ready stock_row gateway", func(s *shop) {
+			s.stock = Stock{}
+			s.buckets[0].Scope.ActivityID = "11.11"
+			s.services.usesGateways = true
+			s.services.gatewaysReporting = 1
+		}},
 		{"one unit short", "not_ready free_units", func(s *shop) { s.showRow(9, 1) }},
 		{"withheld unasked", "not_ready free_units", func(s *shop) { s.stock.takenUnasked = map[reservation.VersionID]int64{version(1): 1} }},
 		{"an overdrawn row", "not_ready free_units", func(s *shop) { s.showRow(-2, 1) }},

@@ -3,6 +3,7 @@ package readiness
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -27,6 +28,7 @@ type Stock struct {
 	reference    bool                            // the table is shop.stock
 	dismissed    map[reservation.VersionID]bool  // an operator has said that the sale needs no row
 	takenUnasked map[reservation.VersionID]int64 // see [pgstore.Store.TakenUnasked]
+	misspelled   map[reservation.VersionID]pgstore.Misspelling
 }
 
 // ReadStock queries the stock view once for all sales.
@@ -60,6 +62,10 @@ func ReadStock(ctx context.Context, store *pgstore.Store, sales []Sale) (k Stock
 	if k.takenUnasked, err = store.TakenUnasked(ctx, versions); err != nil {
 		return Stock{Err: err}
 	}
+	withoutRow := slices.DeleteFunc(versions, func(v reservation.VersionID) bool { _, found := k.rows.Serving[v]; return found })
+	if k.misspelled, err = store.Misspellings(ctx, withoutRow); err != nil {
+		return Stock{Err: err}
+	}
 	k.reference, k.Err = store.HasReferenceStock(ctx)
 
 	return k
@@ -70,9 +76,10 @@ type Services struct {
 	mode  mode.State
 	group worker.Group
 
-	usesGateways      bool // or may
-	gatewaysReporting int
-	gatewaysErr       error
+	usesGateways         bool // or may
+	gatewaysEverReported bool
+	gatewaysReporting    int
+	gatewaysErr          error
 }
 
 // Sources are where [Services] are read from.
@@ -117,6 +124,15 @@ func (s *Services) readGateways(ctx context.Context, from Sources) {
 	watch.Saw(time.Now(), reading)
 
 	s.usesGateways = err != nil || watch.ExpectsReports()
+	s.gatewaysEverReported = !watch.LastReport.IsZero()
 	s.gatewaysReporting = reading.Assess(gatewayreport.MessagesOf(from.Config.RocketMQ), nil).Reporting()
 	s.gatewaysErr = cmp.Or(err, redisErr)
+}
+
+// GatewaysHaveReported reports whether the shop is known to sell through the gateway service.
+func GatewaysHaveReported(ctx context.Context, postgres *pgstore.Store, redis *redisstore.Store) bool {
+	var s Services
+	s.readGateways(ctx, Sources{Postgres: postgres, Redis: redis})
+
+	return s.usesGateways && s.gatewaysEverReported
 }

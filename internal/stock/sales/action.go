@@ -1,8 +1,21 @@
 package sales
 
-// ActionOptions are common to the requests of [Manager.Pause], [Manager.Resume], [Manager.Close], [Manager.Create]
-// and [Manager.Reschedule]. Each of these returns a P: its result, or the preview in a dry run. With an error, the P
-// holds what was known by then.
+import "github.com/seckill/reconciler/internal/texts"
+
+// RefusedError means that a change cannot be applied as typed, and that nothing was changed.
+type RefusedError struct {
+	Why texts.Text // with a way forward
+}
+
+func (e *RefusedError) Error() string { return e.Why.EN }
+
+func refuse(why ...texts.Text) error { return &RefusedError{texts.Sentences(why...)} }
+
+// ActionOptions are common to the requests of [Manager.Pause], [Manager.Resume], [Manager.Close], [Manager.Create],
+// [Manager.Replace] and [Manager.Reschedule]. Each of these returns a P: its result, or the preview in a dry run. With
+// an error, the P holds what was known by then.
+//
+// Every action has one of three results: it is applied as typed, it is already so (the P says AlreadySo), or it fails.
 type ActionOptions[P any] struct {
 	Actor, Reason string // for the audit trail
 	DryRun        bool

@@ -3,7 +3,9 @@ package sales
 import (
 	"context"
 	"errors"
+	"slices"
 
+	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -15,7 +17,7 @@ type CreateRequest struct {
 	Specs []Spec
 	// FromList means that the specs should name all SKUs of their versions, so the omitted ones are reported.
 	FromList bool
-	// Force creates the versions despite [Preview.Mistakes].
+	// Force creates the versions despite [Creation.Mistakes].
 	Force bool
 	// Progress, if set, is called for each version that has been opened.
 	Progress func(Spec)
@@ -23,18 +25,30 @@ type CreateRequest struct {
 
 // Creation is the preview or result of a [CreateRequest].
 type Creation struct {
-	Preview
+	Offers []Offer
+	// AlreadySo means that every version exists as described, and is open.
+	AlreadySo bool
+	// Changes sums up how a replacement differs from the campaign that it replaces.
+	Changes []texts.Text
+
+	// Mistakes certainly do harm, and cannot be taken back: the current version never goes
+	// down, and a version's values never change.
+	Mistakes []texts.Text
+	// Slips look like typing errors, but may be meant.
+	Slips []texts.Text
+	// Cautions say where the result may not be what was typed.
+	Cautions []texts.Text
 
 	Warnings []string
 	Omitted  Omitted
 	Unready  []texts.Text // the findings of package readiness
 	// UnreadySummed is Unready with one warning for the SKUs that have the same problem.
 	UnreadySummed []texts.Text
-	// DurabilityWarnings name the Redis servers that did not confirm the new buckets.
-	DurabilityWarnings []string
+	// LateWarnings are only in the result. They name the Redis servers that did not confirm the new buckets, for example.
+	LateWarnings []string
 }
 
-// ErrMistakes refuses a creation that has [Preview.Mistakes] and is not forced. A dry run only lists them.
+// ErrMistakes refuses a creation that has [Creation.Mistakes] and is not forced. A dry run only lists them.
 var ErrMistakes = errors.New("nothing was created, because it would harm another sale")
 
 // Create registers the versions, writes their stock to Redis and puts them on sale.
@@ -51,24 +65,37 @@ func (m *Manager) Create(ctx context.Context, r CreateRequest) (Creation, error)
 		return creation, err
 	}
 
-	// An operator may create a sale in either mode. The console has the daemon's store, which in observe mode would
-	// refuse to write the previous version into its claims, and leave the new one PREPARED.
-	unguarded := *m
-	unguarded.postgres = m.postgres.Guarded(nil)
-
-	if err := unguarded.CreateAll(ctx, r.Specs, r.Actor, r.Progress); err != nil {
+	if err := m.unguarded().CreateAll(ctx, r.Specs, r.Actor, r.Progress); err != nil {
 		return creation, err
 	}
-	creation.DurabilityWarnings = m.AwaitDurability(ctx, m.settings().Redis, scopesOfSpecs(r.Specs))
+	creation.LateWarnings = m.AwaitDurability(ctx, m.settings().Redis, scopesOfSpecs(r.Specs))
 
 	return creation, nil
 }
 
+// unguarded lets an operator create a sale in either mode. The console has the daemon's store, which in observe mode
+// would refuse to write the previous version into its claims, and leave the new one PREPARED.
+func (m *Manager) unguarded() *Manager {
+	unguarded := *m
+	unguarded.postgres = m.postgres.Guarded(nil)
+
+	return &unguarded
+}
+
+// Described returns the offers of the described versions, without those that they displace.
+func (c Creation) Described() []Offer {
+	return slices.DeleteFunc(slices.Clone(c.Offers), func(o Offer) bool { return o.displaced })
+}
+
 func (m *Manager) planCreation(ctx context.Context, r CreateRequest) (creation Creation, err error) {
-	if creation.Preview, err = m.Preview(ctx, r.Specs); err != nil {
+	if creation, err = m.Preview(ctx, r.Specs); err != nil {
 		return creation, err
 	}
 	if err := m.checkCanFinish(ctx, scopesOfSpecs(r.Specs)); err != nil {
+		return creation, err
+	}
+
+	if err := m.checkIDs(ctx, &creation); err != nil {
 		return creation, err
 	}
 
@@ -77,7 +104,7 @@ func (m *Manager) planCreation(ctx context.Context, r CreateRequest) (creation C
 			return creation, err
 		}
 	}
-	if creation.Unready, creation.UnreadySummed, err = m.unready(ctx, r.Specs); err != nil {
+	if creation.Unready, creation.UnreadySummed, err = m.unready(ctx, r.Specs, stores.NoVersion); err != nil {
 		return creation, err
 	}
 	creation.Warnings, err = m.Warnings(ctx, r.Specs)

@@ -3,6 +3,7 @@ package sales
 import (
 	"context"
 	"fmt"
+	"slices"
 )
 
 // RescheduleRequest asks to move the start or the end of sales.
@@ -21,6 +22,11 @@ type ScheduleChange struct {
 
 	Plans    []Rescheduled // one for each sale, once they have passed the checks
 	Warnings []string
+}
+
+// AlreadySo reports whether every sale has the times that were asked for.
+func (c ScheduleChange) AlreadySo() bool {
+	return len(c.Plans) > 0 && !slices.ContainsFunc(c.Plans, func(p Rescheduled) bool { return !p.AlreadySo })
 }
 
 // Reschedule moves the times of the sales that it does not leave out, all or none.

@@ -29,6 +29,9 @@ type StateRequest struct {
 type StateChange struct {
 	Chosen
 
+	// AlreadySo means that every bucket that is not left out had the state, in Redis and in the registry.
+	AlreadySo bool
+
 	Abandoned []reservation.Scope // the lost buckets that were closed
 	Warnings  []string            // set only in the result, so that their lookup cannot delay a pause
 }
@@ -53,7 +56,7 @@ func (m *Manager) Pause(ctx context.Context, r StateRequest) (change StateChange
 		return change, err
 	}
 
-	return m.reviewAndApply(ctx, r, change, func() error { return m.pauseChosen(ctx, change.Chosen, r.Actor, r.Reason) })
+	return m.reviewAndApply(ctx, r, change, lua.StatePaused, func() error { return m.pauseChosen(ctx, change.Chosen, r.Actor, r.Reason) })
 }
 
 // Resume puts paused buckets on sale again. Resuming a whole activity undoes only the pause of the activity, so the
@@ -71,7 +74,7 @@ func (m *Manager) Resume(ctx context.Context, r StateRequest) (change StateChang
 		return change, err
 	}
 
-	return m.reviewAndApply(ctx, r, change, func() error { return m.Change(ctx, change.Scopes(), lua.StateActive, r.Actor, r.Reason) })
+	return m.reviewAndApply(ctx, r, change, lua.StateActive, func() error { return m.Change(ctx, change.Scopes(), lua.StateActive, r.Actor, r.Reason) })
 }
 
 // Close ends the chosen sales permanently, and abandons their lost buckets.
@@ -90,7 +93,7 @@ func (m *Manager) Close(ctx context.Context, r StateRequest) (change StateChange
 	}
 
 	var abandoned []reservation.Scope
-	result, err := m.reviewAndApply(ctx, r, change, func() (err error) {
+	result, err := m.reviewAndApply(ctx, r, change, lua.StateClosed, func() (err error) {
 		if !r.Force {
 			if err := m.refuseForeignClose(ctx, change.Scopes()); err != nil {
 				return err
@@ -107,7 +110,9 @@ func (m *Manager) Close(ctx context.Context, r StateRequest) (change StateChange
 }
 
 // reviewAndApply turns a preview into the result. It calls apply unless the review refuses or this is a dry run.
-func (m *Manager) reviewAndApply(ctx context.Context, r StateRequest, change StateChange, apply func() error) (StateChange, error) {
+func (m *Manager) reviewAndApply(ctx context.Context, r StateRequest, change StateChange, target lua.State, apply func() error) (StateChange, error) {
+	change.AlreadySo = len(change.Failures()) == 0 && change.allHave(target)
+
 	if err := r.review(change); err != nil {
 		return change, err
 	}
@@ -121,6 +126,14 @@ func (m *Manager) reviewAndApply(ctx context.Context, r StateRequest, change Sta
 	change.Warnings = m.NotCurrentWarnings(ctx, r.ActivityID, change.Version)
 
 	return change, nil
+}
+
+func (c Chosen) allHave(state lua.State) bool {
+	differs := func(b stores.LiveBucket) bool {
+		return b.Redis.State != state || b.State != string(state) || b.Redis.Incomplete
+	}
+
+	return !slices.ContainsFunc(c.Sales, func(s Sale) bool { return slices.ContainsFunc(s.Live, differs) })
 }
 
 // forState leaves out the buckets that would keep the others from taking the state. Error: [ErrNothingLeft].

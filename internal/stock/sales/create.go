@@ -70,9 +70,19 @@ func byActivity(specs []Spec) [][]Spec {
 const portionBuckets = 100
 
 func (m *Manager) createActivity(ctx context.Context, specs []Spec, actor string, done func(Spec)) error {
-	all, err := m.describe(ctx, specs)
+	last, err := m.openVersions(ctx, specs, actor, done)
 	if err != nil {
 		return err
+	}
+
+	return m.setCurrent(ctx, last)
+}
+
+// openVersions creates versions that gateways do not look for yet. It returns the one that ends last among the highest.
+func (m *Manager) openVersions(ctx context.Context, specs []Spec, actor string, done func(Spec)) (last reservation.Version, _ error) {
+	all, _, err := m.describe(ctx, specs)
+	if err != nil {
+		return last, err
 	}
 	first, buckets := 0, 0
 	for i, r := range all {
@@ -80,7 +90,7 @@ func (m *Manager) createActivity(ctx context.Context, specs []Spec, actor string
 			continue
 		}
 		if err := m.createPortion(ctx, all[first:i+1], actor); err != nil {
-			return err
+			return last, err
 		}
 		for _, spec := range specs[first : i+1] {
 			if done != nil {
@@ -89,9 +99,9 @@ func (m *Manager) createActivity(ctx context.Context, specs []Spec, actor string
 		}
 		first, buckets = i+1, 0
 	}
-	return m.setCurrent(ctx, slices.MaxFunc(all, func(a, b pgstore.Registration) int {
+	return slices.MaxFunc(all, func(a, b pgstore.Registration) int {
 		return cmp.Or(cmp.Compare(a.Version.Version, b.Version.Version), a.Version.EndsAt.Compare(b.Version.EndsAt))
-	}).Version)
+	}).Version, nil
 }
 
 func (m *Manager) createPortion(ctx context.Context, portion []pgstore.Registration, actor string) error {
@@ -111,36 +121,69 @@ func (m *Manager) createPortion(ctx context.Context, portion []pgstore.Registrat
 	return m.activate(ctx, actor, ids...)
 }
 
-// describe returns what to register. Relative times of a version that was begun stay as they are, and so do
-// the times of one that was rescheduled.
-func (m *Manager) describe(ctx context.Context, specs []Spec) ([]pgstore.Registration, error) {
-	ids := make([]reservation.VersionID, len(specs))
-	for i, spec := range specs {
-		ids[i] = spec.ID()
-	}
-	registered, err := m.registered(ctx, ids...)
+// describe returns what to register. A version that exists keeps its times if the description repeats those that were
+// typed for it. unverified lists the versions that keep them although nobody knows what was typed.
+func (m *Manager) describe(ctx context.Context, specs []Spec) (all []pgstore.Registration, unverified []reservation.VersionID, _ error) {
+	registered, err := m.registered(ctx, idsOfSpecs(specs)...)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	typed, err := m.postgres.Registry.TypedTimes(ctx, versionIDs(pgstore.ScopesOf(registered)))
+	if err != nil {
+		return nil, nil, err
+	}
+
 	begun := map[reservation.VersionID]pgstore.RegisteredScope{}
 	for _, r := range slices.Backward(registered) {
 		begun[r.Scope.VersionID()] = r
 	}
-	all := make([]pgstore.Registration, len(specs))
+
+	all = make([]pgstore.Registration, len(specs))
 	for i, spec := range specs {
-		r, was := begun[spec.ID()]
-		if was && spec.StartsRelative {
-			spec.StartsAt = r.StartsAt
+		all[i].TypedTimes = spec.typedTimes()
+
+		switch r, exists := begun[spec.ID()]; {
+		case !exists:
+		case typed[spec.ID()] == spec.typedTimes(), spec.hasTimesOf(r):
+			spec = spec.withTimesOf(r)
+		case typed[spec.ID()] == "" && spec.mayRepeat(r):
+			spec = spec.withTimesOf(r)
+			unverified = append(unverified, spec.ID())
 		}
-		if was && spec.EndsRelative {
-			spec.EndsAt = r.EndsAt
-		}
-		if r.Rescheduled {
-			spec.StartsAt, spec.EndsAt, spec.Retention = r.StartsAt, r.EndsAt, r.RetentionUntil.Sub(r.EndsAt)
-		}
+
 		all[i].Version, all[i].Buckets = spec.registration()
 	}
-	return all, nil
+
+	return all, unverified, nil
+}
+
+// mayRepeat reports whether the description may be the one from which the version was created.
+func (s Spec) mayRepeat(r pgstore.RegisteredScope) bool {
+	if s.StartsIn != nil {
+		s.StartsAt = r.StartsAt
+	}
+	if s.EndsIn != nil {
+		s.EndsAt = r.EndsAt
+	}
+
+	return r.Rescheduled || s.hasTimesOf(r)
+}
+
+func (s Spec) withTimesOf(r pgstore.RegisteredScope) Spec {
+	s.StartsAt = r.StartsAt
+	s.EndsAt = r.EndsAt
+	s.Retention = r.RetentionUntil.Sub(r.EndsAt)
+
+	return s
+}
+
+func idsOfSpecs(specs []Spec) []reservation.VersionID {
+	ids := make([]reservation.VersionID, len(specs))
+	for i, spec := range specs {
+		ids[i] = spec.ID()
+	}
+
+	return ids
 }
 
 func (s Spec) registration() (reservation.Version, []reservation.Bucket) {

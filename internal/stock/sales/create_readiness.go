@@ -14,12 +14,13 @@ import (
 )
 
 // unready lists what would keep the new versions from selling, and the rounds that they would keep from starting.
-// In summed, the SKUs of an activity that have the same problem share one warning.
-func (m *Manager) unready(ctx context.Context, specs []Spec) (warnings, summed []texts.Text, _ error) {
+// In summed, the SKUs of an activity that have the same problem share one warning. The replaced version is about to be closed.
+func (m *Manager) unready(ctx context.Context, specs []Spec, replaced int64) (warnings, summed []texts.Text, _ error) {
 	sales, err := m.affectedSales(ctx, specs)
 	if err != nil {
 		return nil, nil, err
 	}
+	sales = slices.DeleteFunc(sales, func(s readiness.Sale) bool { return s.Version == replaced })
 
 	reading, cancel := context.WithTimeout(ctx, readiness.Patience)
 	defer cancel()

@@ -2,10 +2,10 @@ package sales
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/internal/stock/readiness"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -62,19 +62,40 @@ func (o Omitted) Warnings() (warnings []texts.Text) {
 	return warnings
 }
 
-// DottedIDs warns of the ids that the data contract allows, but reserve.lua and the clients reject.
-func DottedIDs(specs []Spec) []texts.Text {
-	var dotted []string
-	for _, s := range specs {
-		for _, id := range []string{s.ActivityID, s.SKUID} {
-			if reservation.ValidateID(id) != nil {
-				dotted = append(dotted, id)
-			}
+// checkIDs refuses new versions whose ids cannot work in this shop. What cannot be read becomes a finding of package
+// readiness instead.
+func (m *Manager) checkIDs(ctx context.Context, c *Creation) error {
+	ctx, cancel := context.WithTimeout(ctx, readiness.Patience)
+	defer cancel()
+
+	var all, fresh []reservation.VersionID
+	for _, o := range c.Described() {
+		all = append(all, o.VersionID)
+		if o.Before == "" {
+			fresh = append(fresh, o.VersionID)
 		}
 	}
-	if len(dotted) == 0 {
-		return nil
+
+	if ids := readiness.RefusedByGateways(fresh); ids != "" && readiness.GatewaysHaveReported(ctx, m.postgres, m.redis) {
+		return refuse(texts.Say("create.refused_id", "ids", ids))
 	}
-	slices.Sort(dotted)
-	return []texts.Text{texts.Say("list.dotted", "ids", strings.Join(slices.Compact(dotted), ", "))}
+	if ids := readiness.RefusedByGateways(all); ids != "" {
+		c.Cautions = append(c.Cautions, texts.Say("list.dotted", "ids", ids))
+	}
+
+	misspelled, _ := m.postgres.Misspellings(ctx, fresh)
+	var why []texts.Text
+	for _, id := range fresh {
+		if wrong, found := misspelled[id]; found && len(why) < maxMisspelled {
+			why = appendNew(why, texts.Say("create.misspelled", "typed", wrong.Typed, "row", wrong.InShop))
+		}
+	}
+	if len(why) > 0 {
+		return refuse(append(why, texts.Say("create.misspelled_way"))...)
+	}
+
+	return nil
 }
+
+// maxMisspelled bounds the ids that one refusal names.
+const maxMisspelled = 10

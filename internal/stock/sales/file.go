@@ -15,9 +15,11 @@ import (
 
 // The keys of a version in a file are the flags of `scope create`.
 var (
-	requiredKeys = []string{"activity", "sku", "version", "total", "starts", "ends"}
-	optionalKeys = []string{"buckets", "retention", "allow_small"}
+	requiredKeys = []string{"activity", "sku", "total", "starts", "ends"}
+	optionalKeys = []string{"version", "buckets", "retention", "allow_small"}
 )
+
+const maxFileErrors = 100
 
 // ReadFile reads versions from YAML. The defaults hold where a version says nothing:
 //
@@ -30,7 +32,7 @@ func ReadFile(r io.Reader) ([]Spec, error) {
 	if err != nil {
 		return nil, err
 	}
-	defaults := entry{spec: Spec{Buckets: 1, Retention: DefaultRetention}}
+	defaults := entry{spec: Spec{Version: 1, VersionOmitted: true, Buckets: 1, Retention: DefaultRetention}}
 	for _, key := range slices.Sorted(maps.Keys(top)) {
 		if key == "defaults" {
 			defaults, err = defaults.with(top[key])
@@ -54,6 +56,9 @@ func ReadFile(r io.Reader) ([]Spec, error) {
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("versions[%d]: %w", i, err))
+		}
+		if len(errs) == maxFileErrors {
+			return nil, errors.Join(append(errs, errors.New("the rest of the file was not checked"))...)
 		}
 		specs = append(specs, e.spec)
 	}
@@ -124,16 +129,19 @@ func setField(s *Spec, key, text string) (err error) {
 		s.SKUID = text
 	case "version":
 		s.Version, err = config.Int(text)
+		s.VersionOmitted = false
 	case "total":
 		s.Total, err = config.Int(text)
 	case "buckets":
 		s.Buckets, err = config.Int(text)
 	case "starts":
 		err = instant.Set(text)
-		s.StartsAt, s.StartsRelative = instant.At, instant.Relative
+		s.StartsAt = instant.At
+		s.StartsIn = instant.fromNow()
 	case "ends":
 		err = instant.Set(text)
-		s.EndsAt, s.EndsRelative = instant.At, instant.Relative
+		s.EndsAt = instant.At
+		s.EndsIn = instant.fromNow()
 	case "retention":
 		s.Retention, err = config.Duration(text)
 	case "allow_small", "allow-small":

@@ -30,7 +30,7 @@ versions:
 		},
 		{
 			ActivityID: "10001", SKUID: "88002", Buckets: 1, Retention: time.Hour, AllowSmall: true,
-			StartsAt: time.Now(), EndsAt: time.Now().Add(time.Hour), StartsRelative: true, EndsRelative: true,
+			StartsAt: time.Now(), EndsAt: time.Now().Add(time.Hour), StartsIn: new(time.Duration(0)), EndsIn: new(time.Hour),
 		},
 	}
 	if diff := cmp.Diff(want, specs, cmpopts.EquateApproxTime(time.Minute)); diff != "" {
@@ -44,7 +44,7 @@ func TestReadFileRefuses(t *testing.T) {
 		"nothing":        {``, "versions"},
 		"no versions":    {`defaults: {sku: "1"}`, "versions"},
 		"an unknown key": {`versions: [{sku: "1", stock: 7}]`, "stock"},
-		"missing keys":   {`versions: [{sku: "1", total: 1, starts: now, ends: +1h}]`, "versions[0]: activity is missing\nversion is missing"},
+		"missing keys":   {`versions: [{sku: "1", total: 1, starts: now, ends: +1h}]`, "versions[0]: activity is missing"},
 		"no time":        {`versions: [{activity: a, sku: "1", version: 1, total: 1, starts: soon, ends: +1h}]`, "soon"},
 		"no duration":    {`versions: [{activity: a, sku: "1", version: 1, total: 1, starts: now, ends: +1h, retention: 7d}]`, "retention"},
 		"thousands":      {`versions: [{total: 10,000}]`, "line 1: a comma splits a number"},
@@ -74,4 +74,20 @@ func FuzzReadFile(f *testing.F) {
 			t.Error("accepted without a version")
 		}
 	})
+}
+
+func TestAFileBeyondTheLimitIsRefusedUnparsed(t *testing.T) {
+	t.Parallel()
+
+	const head = "defaults: {activity: a, total: 1, starts: now, ends: +1h}\nversions:\n"
+	const row = "  - {sku: s}\n"
+
+	if _, err := sales.ReadFile(strings.NewReader(head + strings.Repeat(row, (2<<20)/len(row)))); err == nil || !strings.Contains(err.Error(), "up to 2 MiB") {
+		t.Errorf("got %.200v, want the limit", err)
+	}
+
+	specs, err := sales.ReadFile(strings.NewReader(head + row))
+	if err != nil || specs[0].Version != 1 || !specs[0].VersionOmitted {
+		t.Errorf("without a version: %+v, %v", specs, err)
+	}
 }

@@ -5,95 +5,91 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Each check in this file returns a likely typing error with its remedy, or "".
+// Each check in this file returns a likely typing error with its remedy, or no text.
 
-func (a activity) skippedNumbers(next int64) string {
+func (a activity) skippedNumbers(next int64) texts.Text {
 	if a.newest == stores.NoVersion || next <= a.newest+1 {
-		return ""
+		return texts.Text{}
 	}
-	return fmt.Sprintf("activity %s would jump from version %d to %d, and no lower number could be sold afterwards: did you mean %d?",
-		a.id, a.newest, next, a.newest+1)
+	return texts.Say("mistake.skipped_numbers", "activity", a.id, "newest", a.newest, "next", next, "meant", a.newest+1)
 }
 
-func (a activity) replacesForeignSale(next int64) string {
+func (a activity) replacesForeignSale(next int64) texts.Text {
 	if a.foreign == stores.NoVersion || next <= a.foreign {
-		return ""
+		return texts.Text{}
 	}
-	return fmt.Sprintf("version %d would permanently replace version %d of activity %s, which this database does not know and which may be another environment's sale: "+
-		"use another activity id, redis.db or redis.key_prefix; if the sale is yours, `reconciler scope import` it first", next, a.foreign, a.id)
+	return texts.Say("mistake.foreign", "next", next, "foreign", a.foreign, "activity", a.id)
 }
 
-func neverCurrent(v reservation.Version, next int64) string {
+func neverCurrent(v reservation.Version, next int64) texts.Text {
 	if v.Version >= next {
-		return ""
+		return texts.Text{}
 	}
-	return fmt.Sprintf("nobody could buy version %d of activity %s, since gateways sell only the highest, %d: use %d to join it, or %d to replace it",
-		v.Version, v.ActivityID, next, next, next+1)
+	return texts.Say("mistake.never_current", "number", v.Version, "activity", v.ActivityID, "highest", next, "higher", next+1)
 }
 
-func pastEnd(ends time.Time) string {
+func pastEnd(ends time.Time) texts.Text {
 	if now := time.Now(); !ends.After(now) {
-		return fmt.Sprintf("the end %s is in the past (now is %s), so nothing would be sold: check year, day and zone",
-			ends.Format(time.RFC3339), now.In(ends.Location()).Format(time.RFC3339))
+		return texts.Say("mistake.past_end", "ends", ends.Format(time.RFC3339), "now", now.In(ends.Location()).Format(time.RFC3339))
 	}
-	return ""
+	return texts.Text{}
 }
 
-func lastYearsStart(starts, ends time.Time) string {
+func lastYearsStart(starts, ends time.Time) texts.Text {
 	now := time.Now()
 	if meant := starts.AddDate(1, 0, 0); now.Sub(starts) > longSale && meant.After(now) && meant.Before(ends) && ends.Sub(meant) < longSale {
-		return fmt.Sprintf("the start %s is a year before the end, so the sale would open at once: did you mean %s?",
-			starts.Format(time.RFC3339), meant.Format(time.RFC3339))
+		return texts.Say("mistake.last_year", "starts", starts.Format(time.RFC3339), "meant", meant.Format(time.RFC3339))
 	}
-	return ""
+	return texts.Text{}
 }
 
 // interruption warns if a running sale would stop while none of the new versions sells.
-func interruption(old Offer, created []Offer) string {
+func interruption(old Offer, created []Offer) texts.Text {
 	selling := old.Before == stores.OnSale || old.Before == stores.WritesRefused // it sells again once Redis recovers
 	if !selling || slices.ContainsFunc(created, func(o Offer) bool { return o.After == stores.OnSale }) {
-		return ""
+		return texts.Text{}
 	}
-	return fmt.Sprintf("%s is on sale and would stop at once, and the new version would not sell (%s): correct the new one, create it after %s, or close the old one first",
-		old.VersionID, created[0].After.Words(), old.EndsAt.Format(time.RFC3339))
+	return texts.Say("mistake.interruption", "old", old.VersionID, "state", inWords(created[0].After), "ends", old.EndsAt.Format(time.RFC3339))
+}
+
+func inWords(a stores.Availability) texts.Text {
+	return texts.Text{EN: a.Words(), ZH: texts.Word("offer_" + string(a)).ZH}
 }
 
 // hides reports the SKUs of the current version that sell or are still to come, and that would have no version where
 // gateways look from now on. Replacing a whole sale takes one command for each SKU unless a file is used, so where a
 // new version replaces one in the same state as the hidden SKU, the next command may be about to follow.
-func (a activity) hides(next int64, created []Offer) (mistake, slip string) {
+func (a activity) hides(next int64, created []Offer) (mistake, slip texts.Text) {
 	all := slices.Concat(a.versions, created)
 	goesOn := func(old Offer) bool {
 		return slices.ContainsFunc(all, func(o Offer) bool { return o.SKUID == old.SKUID && o.VersionID.Version == next })
 	}
-	var hidden []string
+	var hidden []texts.Text
 	oneByOne := true
 	live := a.live()
 	for _, old := range live {
 		if !goesOn(old) {
-			hidden = append(hidden, fmt.Sprintf("%s (%s)", old.SKUID, old.Before.Words()))
+			hidden = append(hidden, texts.Say("mistake.hidden_sku", "sku", old.SKUID, "state", inWords(old.Before)))
 			oneByOne = oneByOne && slices.ContainsFunc(live, func(o Offer) bool { return goesOn(o) && o.Before == old.Before })
 		}
 	}
 	if len(hidden) == 0 {
-		return "", ""
+		return mistake, slip
 	}
-	text := fmt.Sprintf("gateways would look for every SKU of activity %s in version %d, so nobody could buy SKU %s any more: "+
-		"add stock with `reconciler scope supply`, move times with `scope reschedule`, move all SKUs with `scope roll`, or create them together with --file",
-		a.id, next, strings.Join(hidden, ", "))
+	text := texts.Say("mistake.hides", "activity", a.id, "next", next, "skus", texts.List(hidden...))
 	if oneByOne {
-		return "", text
+		return mistake, text
 	}
-	return text, ""
+	return text, slip
 }
 
 // live are the SKUs of the current version that sell or are still to come.
@@ -103,7 +99,7 @@ func (a activity) live() []Offer {
 	})
 }
 
-// PreviewRoll returns the mistakes, slips and notes of a roll, without offers.
+// PreviewRoll returns the mistakes, slips and notes of a roll.
 func (m *Manager) PreviewRoll(ctx context.Context, r Roll) (Preview, error) {
 	var p Preview
 	if err := m.authority.Verify(ctx); err != nil {
@@ -117,11 +113,11 @@ func (m *Manager) PreviewRoll(ctx context.Context, r Roll) (Preview, error) {
 		return p, err
 	}
 	if r.To != 0 {
-		p.slip(a.skippedNumbers(r.To))
+		p.slip(a.skippedNumbers(r.To).EN)
 	}
 	if r.Ends != nil {
-		p.mistake(pastEnd(r.Ends.At)) // the old version would be closed for one that never sells
-		p.slip(lastYearsStart(cmp.Or(r.Starts, &Instant{At: time.Now()}).At, r.Ends.At))
+		p.mistake(pastEnd(r.Ends.At).EN) // the old version would be closed for one that never sells
+		p.slip(lastYearsStart(cmp.Or(r.Starts, &Instant{At: time.Now()}).At, r.Ends.At).EN)
 	}
 	if r.Starts != nil || r.Ends != nil {
 		r.previewTimes(a, &p)

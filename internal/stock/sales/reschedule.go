@@ -20,34 +20,49 @@ import (
 type Times struct {
 	Starts, Ends *Instant
 	LongerBy     time.Duration // moves each version's own end; not together with Ends
-	// EndsWere, if set, is [EndsOf] the preview. It keeps a form that is sent twice from making a sale longer twice.
+	// EndsWere, if set, is [EndsOf] the preview. A request that is sent twice then moves the times once.
 	EndsWere string
+}
+
+// request identifies a confirmed preview. It is empty without one, because the same times may then be meant twice.
+func (t Times) request() string {
+	if t.EndsWere == "" {
+		return ""
+	}
+
+	typed := func(i *Instant) string { return cmp.Or(i, &Instant{}).text }
+
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d", t.EndsWere, typed(t.Starts), typed(t.Ends), t.LongerBy)))
 }
 
 // Rescheduled is a version before and after its times were moved.
 type Rescheduled struct {
 	Before, After reservation.Version
 	// Slips look like typing errors, but may be meant.
-	Slips []string
+	Slips []texts.Text
 	// Shortens means that buyers lose time in which they could have bought.
 	Shortens bool
+	// AlreadySo means that the version has the times After. If the same request has moved them,
+	// Before is what it found.
+	AlreadySo bool
 
-	open []reservation.Scope // the buckets that are not closed
+	open     []reservation.Scope // the buckets that are not closed
+	imported bool
 }
 
 // SlipsOf lists the slips of the plans, each once.
-func SlipsOf(plans []Rescheduled) (slips []string) {
+func SlipsOf(plans []Rescheduled) (slips []texts.Text) {
 	for _, p := range plans {
-		slips = appendNew(slips, p.Slips)
+		slips = appendNew(slips, p.Slips...)
 	}
 	return slips
 }
 
-// EndsOf identifies the ends that the versions had before the plans.
+// EndsOf identifies the times that the versions had before the plans.
 func EndsOf(plans []Rescheduled) string {
 	sum := sha256.New()
 	for _, p := range plans {
-		fmt.Fprintln(sum, p.Before.VersionID, p.Before.EndsAt.UnixMilli())
+		fmt.Fprintln(sum, p.Before.VersionID, p.Before.StartsAt.UnixMilli(), p.Before.EndsAt.UnixMilli())
 	}
 	return fmt.Sprintf("%.16x", sum.Sum(nil))
 }
@@ -91,13 +106,14 @@ func (m *Manager) previewTimes(ctx context.Context, ids []reservation.VersionID,
 	var open []reservation.Scope
 	for i, buckets := range versions {
 		plans[i] = t.plan(buckets[0].Version(), versions[0][0].Version())
+		plans[i].imported = buckets[0].Imported
 		if plans[i].open, err = reschedulable(buckets, instead); err != nil {
 			return plans, err
 		}
 		open = append(open, plans[i].open...)
 	}
-	if t.EndsWere != "" && t.EndsWere != EndsOf(plans) {
-		return plans, refuseTimes("the end has moved since the preview, so nothing was changed: review the times again")
+	if err := m.matchPreview(ctx, ids, t, plans); err != nil {
+		return plans, err
 	}
 	purchases, err := m.purchases(ctx, open)
 	if err != nil {
@@ -114,6 +130,35 @@ func (m *Manager) previewTimes(ctx context.Context, ids []reservation.VersionID,
 	return plans, nil
 }
 
+// matchPreview refuses a confirmation whose preview is outdated. If the same request has outdated it, the plans become
+// those that it made.
+func (m *Manager) matchPreview(ctx context.Context, ids []reservation.VersionID, t Times, plans []Rescheduled) error {
+	if t.EndsWere == "" || t.EndsWere == EndsOf(plans) {
+		return nil
+	}
+
+	before, err := m.postgres.Registry.TimesBefore(ctx, ids, t.request())
+	if err != nil {
+		return err
+	}
+
+	made := make([]Rescheduled, len(plans))
+	for i, p := range plans {
+		made[i] = Rescheduled{Before: p.Before, After: p.Before, AlreadySo: true, open: p.open}
+		if times, moved := before[ids[i]]; moved {
+			made[i].Before.StartsAt = times[0]
+			made[i].Before.EndsAt = times[1]
+		}
+	}
+
+	if t.EndsWere != EndsOf(made) {
+		return refuseTimes("the times have moved since the preview, so nothing was changed: review them again")
+	}
+	copy(plans, made)
+
+	return nil
+}
+
 // plan gives a version the times. first is the first of the versions that get them.
 func (t Times) plan(v, first reservation.Version) Rescheduled {
 	p := Rescheduled{Before: v, After: v}
@@ -127,17 +172,19 @@ func (t Times) plan(v, first reservation.Version) Rescheduled {
 		p.After.EndsAt = t.Ends.At.UTC().Truncate(time.Millisecond)
 	}
 	if t.Ends != nil && !t.Ends.Relative || t.LongerBy > 0 { // "now" is how a sale is ended early
-		p.Slips = appendNew(p.Slips, []string{pastEnd(cmp.Or(t.Ends, &Instant{At: p.After.EndsAt}).At)})
+		p.Slips = appendNew(p.Slips, pastEnd(cmp.Or(t.Ends, &Instant{At: p.After.EndsAt}).At))
 	}
 	if t.Starts != nil {
-		p.Slips = appendNew(p.Slips, []string{lastYearsStart(t.Starts.At, p.After.EndsAt)})
+		p.Slips = appendNew(p.Slips, lastYearsStart(t.Starts.At, p.After.EndsAt))
 	}
 	now := time.Now()
 	endsLater := t.Ends != nil && t.Ends.At.After(now)
 	if t.Starts != nil && apart(v.StartsAt, first.StartsAt) || endsLater && apart(v.EndsAt, first.EndsAt) {
-		p.Slips = append(p.Slips, "SKUs that have different times would all get the same: name one with --sku, or move each one's own end with --longer-by")
+		p.Slips = append(p.Slips, texts.Say("mistake.same_times"))
 	}
 	p.Shortens = shortens(v, p.After, now)
+	typedAny := t.Starts != nil || t.Ends != nil // without times, the registered ones are written again
+	p.AlreadySo = typedAny && v.StartsAt.Equal(p.After.StartsAt) && v.EndsAt.Equal(p.After.EndsAt)
 	return p
 }
 
@@ -189,10 +236,17 @@ func (p Rescheduled) validate(purchases int64, instead alternatives) error {
 	before, after := p.Before, p.After
 	at := func(t time.Time) string { return t.Format(time.RFC3339) }
 	latest := before.RetentionUntil.Add(-shortRetention)
+	tooLong := after.EndsAt.After(before.EndsAt) && after.EndsAt.After(latest)
+
 	switch {
+	case p.AlreadySo:
+		return nil
 	case !after.EndsAt.After(after.StartsAt):
 		return refuseTimes("the end %s is not after the start %s: check the zones; +1h counts from now, not from the start", at(after.EndsAt), at(after.StartsAt))
-	case after.EndsAt.After(before.EndsAt) && after.EndsAt.After(latest):
+	case tooLong && !p.imported && time.Until(before.StartsAt) > replaceMargin:
+		return refuseTimes("the end can move to %s at most, because the sale's keys expire at %s. Until the campaign starts, you can give it other times with its list: "+
+			"`reconciler scope replace --activity %s --version %d --file FILE --starts START --ends END`", at(latest), at(before.RetentionUntil), before.ActivityID, before.Version)
+	case tooLong:
 		return refuseTimes("the end can move to %s at most: the sale's keys expire at %s, and its last reservations need a day to be settled. "+
 			"For these times, roll to a new version: `%s`", at(latest), at(before.RetentionUntil), instead.roll)
 	case after.StartsAt.After(before.StartsAt) && purchases > 0: // the start helps to tell the version of an order
@@ -214,7 +268,7 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 	if err := m.authority.Verify(ctx); err != nil {
 		return nil, err
 	}
-	unlock, err := m.postgres.LockAdjustment(ctx, ids[0].ActivityID) // a roll copies the times
+	unlock, err := m.lockTimes(ctx, ids[0].ActivityID, t)
 	if err != nil {
 		return nil, err
 	}
@@ -233,7 +287,7 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 	}
 	moves := make([]pgstore.MovedTimes, len(plans))
 	for i, p := range plans {
-		moves[i] = pgstore.MovedTimes{Before: p.Before, After: p.After}
+		moves[i] = pgstore.MovedTimes{Before: p.Before, After: p.After, Request: t.request()}
 	}
 	if err := m.postgres.Registry.Reschedule(ctx, moves, actor, reason); err != nil {
 		return plans, err
@@ -242,6 +296,15 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 		return plans, fmt.Errorf("the new times are registered, but buyers may still see the old ones: run the command again without any time: %w", err)
 	}
 	return plans, m.outliveEnd(ctx, slices.MaxFunc(plans, func(a, b Rescheduled) int { return a.After.EndsAt.Compare(b.After.EndsAt) }).After)
+}
+
+// lockTimes keeps a roll from copying times that are about to move. A confirmed preview waits for its double.
+func (m *Manager) lockTimes(ctx context.Context, activityID string, t Times) (unlock func(), _ error) {
+	if t.EndsWere != "" {
+		return m.postgres.LockCampaign(ctx, activityID, "scope reschedule")
+	}
+
+	return m.postgres.LockAdjustment(ctx, activityID)
 }
 
 func (m *Manager) writeTimes(ctx context.Context, plans []Rescheduled) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -23,9 +24,39 @@ type Spec struct {
 	Retention  time.Duration // after EndsAt
 	AllowSmall bool          // permit fewer than MinPerBucket units in a bucket
 
-	// Times relative to now are ignored for a version that exists, so a command can be repeated.
-	StartsRelative bool
-	EndsRelative   bool
+	// VersionOmitted means that Version is only the default, which is refused once the activity has another.
+	VersionOmitted bool
+
+	// StartsIn and EndsIn are set for a time that was typed relative to now.
+	StartsIn, EndsIn *time.Duration
+}
+
+// TakeTimes sets the times as they were typed.
+func (s *Spec) TakeTimes(starts, ends Instant) {
+	s.StartsAt = starts.At
+	s.StartsIn = starts.fromNow()
+	s.EndsAt = ends.At
+	s.EndsIn = ends.fromNow()
+}
+
+// typedTimes is the same whenever the same times are typed. It is stored, so its wording must stay.
+func (s Spec) typedTimes() string {
+	typed := func(at time.Time, in *time.Duration) string {
+		if in != nil {
+			return "+" + in.String()
+		}
+
+		return at.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
+	}
+
+	return fmt.Sprintf("starts %s, ends %s, retention %s", typed(s.StartsAt, s.StartsIn), typed(s.EndsAt, s.EndsIn), s.Retention)
+}
+
+// hasTimesOf reports whether the description names the times that a version has now.
+func (s Spec) hasTimesOf(r pgstore.RegisteredScope) bool {
+	v, _ := s.registration()
+
+	return v.StartsAt.Equal(r.StartsAt) && v.EndsAt.Equal(r.EndsAt) && (r.Rescheduled || v.RetentionUntil.Equal(r.RetentionUntil))
 }
 
 // ID names the version.
@@ -64,7 +95,7 @@ func (s Spec) Validate() error {
 	if s.Buckets < 1 || s.Buckets > redisstore.MaxBuckets {
 		wrong("buckets", "%d is not in [1, %d]", s.Buckets, redisstore.MaxBuckets)
 	} else if s.Buckets > 1 && s.Total/s.Buckets < MinPerBucket && !s.AllowSmall {
-		wrong("buckets", "%d units in %d buckets leave fewer than %d each, and users of an empty bucket are turned away while others have units: use fewer buckets, or --allow-small",
+		wrong("buckets", "%d units in %d buckets leave fewer than %d each, and users of an empty bucket are turned away while others have units: use fewer buckets, or `--allow-small`",
 			s.Total, s.Buckets, MinPerBucket)
 	}
 	if !s.EndsAt.After(s.StartsAt) {
@@ -81,7 +112,16 @@ func (s Spec) Validate() error {
 type Instant struct {
 	At       time.Time
 	Relative bool // to now
+	in       time.Duration
 	text     string
+}
+
+func (i *Instant) fromNow() *time.Duration {
+	if !i.Relative {
+		return nil
+	}
+
+	return new(i.in)
 }
 
 // String is what was written.
@@ -97,9 +137,9 @@ func (i *Instant) Set(text string) error { return i.SetIn(text, nil) }
 func (i *Instant) SetIn(text string, zone *time.Location) error {
 	text = strings.TrimSpace(text)
 	at, relative := time.Now(), true
+	var d time.Duration
 	var err error
 	if after, ok := strings.CutPrefix(text, "+"); ok {
-		var d time.Duration
 		d, err = config.Duration(after)
 		at = at.Add(d)
 	} else if !strings.EqualFold(text, "now") {
@@ -109,6 +149,6 @@ func (i *Instant) SetIn(text string, zone *time.Location) error {
 	if err != nil {
 		return err
 	}
-	*i = Instant{At: at, Relative: relative, text: text}
+	*i = Instant{At: at, Relative: relative, in: d, text: text}
 	return nil
 }

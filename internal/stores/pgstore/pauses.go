@@ -16,12 +16,13 @@ type PauseOrigin string
 
 // The origins of a pause. Releases before 0.5.0 recorded none.
 const (
-	PauseOfSKU      PauseOrigin = "sku"      // an operator named the SKU
-	PauseOfActivity PauseOrigin = "activity" // an operator paused the whole activity
-	PauseOfRoll     PauseOrigin = "roll"
-	PauseOfRebuild  PauseOrigin = "rebuild"
-	PauseOfOwner    PauseOrigin = "owner"   // found in Redis, in an imported sale
-	PauseUnknown    PauseOrigin = "unknown" // found in Redis by a pause of the activity
+	PauseOfSKU         PauseOrigin = "sku"      // an operator named the SKU
+	PauseOfActivity    PauseOrigin = "activity" // an operator paused the whole activity
+	PauseOfRoll        PauseOrigin = "roll"
+	PauseOfReplacement PauseOrigin = "replacement" // of a campaign, by its next version
+	PauseOfRebuild     PauseOrigin = "rebuild"
+	PauseOfOwner       PauseOrigin = "owner"   // found in Redis, in an imported sale
+	PauseUnknown       PauseOrigin = "unknown" // found in Redis by a pause of the activity
 )
 
 // Pause is one request to pause a bucket.

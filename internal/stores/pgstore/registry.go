@@ -97,13 +97,15 @@ func (e *VersionDiffersError) Error() string {
 // RegisterVersion registers a version and its buckets, all or nothing. It can be repeated, and
 // never changes a bucket's state. Other values than before are a [*VersionDiffersError].
 func (s Registry) RegisterVersion(ctx context.Context, v reservation.Version, buckets []reservation.Bucket, actor string) error {
-	return s.RegisterVersions(ctx, []Registration{{v, buckets}}, actor)
+	return s.RegisterVersions(ctx, []Registration{{Version: v, Buckets: buckets}}, actor)
 }
 
 // Registration is a version with its buckets.
 type Registration struct {
 	Version reservation.Version
 	Buckets []reservation.Bucket
+	// TypedTimes is the times as its creator gave them, so that the same creation is recognized later. It may be empty.
+	TypedTimes string
 }
 
 // RegisterVersions is [Registry.RegisterVersion] for several versions, all or nothing.
@@ -119,9 +121,9 @@ func registerVersions(ctx context.Context, tx pgx.Tx, all []Registration, actor 
 	for _, r := range slices.SortedFunc(slices.Values(all), byName) {
 		v := r.Version
 		batch.Queue(`
-			INSERT INTO seckill.scope_allocation (activity_id, sku_id, activity_version, total, buckets, created_by)
-			VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING`,
-			v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, actor).Exec(func(tag pgconn.CommandTag) error {
+			INSERT INTO seckill.scope_allocation (activity_id, sku_id, activity_version, total, buckets, created_by, typed_times)
+			VALUES ($1, $2, $3, $4, $5, $6, nullif($7, '')) ON CONFLICT DO NOTHING`,
+			v.ActivityID, v.SKUID, v.Version, v.Total, v.Buckets, actor, r.TypedTimes).Exec(func(tag pgconn.CommandTag) error {
 			if tag.RowsAffected() == 1 {
 				created = append(created, AuditEntry{
 					Actor: actor, Action: "version_registered", Subject: v.String(), Detail: map[string]any{"total": v.Total, "buckets": v.Buckets},

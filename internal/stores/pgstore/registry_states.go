@@ -113,7 +113,10 @@ func updateScopes(ctx context.Context, tx pgx.Tx, scopes []reservation.Scope, as
 }
 
 // MovedTimes is a version before and after its start or end is moved.
-type MovedTimes struct{ Before, After reservation.Version }
+type MovedTimes struct {
+	Before, After reservation.Version
+	Request       string // if set, [Registry.TimesBefore] finds the move by it
+}
 
 // Reschedule notes the new times of the versions, all or none, and audits them. The same times change nothing.
 func (s Registry) Reschedule(ctx context.Context, moves []MovedTimes, actor, reason string) error {
@@ -130,7 +133,11 @@ func (s Registry) Reschedule(ctx context.Context, moves []MovedTimes, actor, rea
 				WHERE `+ofVersion+` AND (starts_at, ends_at) <> ($4, $5)`, versionArgs(after.VersionID, after.StartsAt, after.EndsAt)...,
 			).Exec(func(moved pgconn.CommandTag) error {
 				if moved.RowsAffected() > 0 {
-					entries = append(entries, timesMoved(before, after, actor, reason))
+					entry := timesMoved(before, after, actor, reason)
+					if m.Request != "" {
+						entry.Detail["request"] = m.Request
+					}
+					entries = append(entries, entry)
 				}
 				return nil
 			})
@@ -252,7 +259,7 @@ func (s Registry) ImportVersion(ctx context.Context, v reservation.Version, buck
 		if err != nil {
 			return err
 		}
-		if err := registerVersions(ctx, tx, []Registration{{v, buckets}}, actor); err != nil || known {
+		if err := registerVersions(ctx, tx, []Registration{{Version: v, Buckets: buckets}}, actor); err != nil || known {
 			return err
 		}
 		_, err = tx.Exec(ctx, `UPDATE seckill.scope SET imported = true, owner_state = state WHERE `+ofVersion, v.ActivityID, v.SKUID, v.Version)

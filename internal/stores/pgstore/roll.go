@@ -187,7 +187,7 @@ func (r *rolling) queueLock(batch *pgx.Batch) {
 func (r *rolling) queueMoved(batch *pgx.Batch) Registration {
 	batch.Queue(`UPDATE seckill.scope_allocation SET moved_at = clock_timestamp(), roll_flags = NULL WHERE `+ofVersion, versionArgs(r.VersionID)...)
 	version, buckets := r.Registration(r.Left)
-	return Registration{version, buckets}
+	return Registration{Version: version, Buckets: buckets}
 }
 
 // RegisterSuccessors registers the new versions where the stock table is an adopter's, all or none. left has the units

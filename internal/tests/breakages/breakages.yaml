@@ -1700,3 +1700,18 @@
   package: internal/stock/rebuild
   test: TestARebuildStaysWithinTheLoginsConnectionLimit
   tier: integration
+
+- name: switch to a campaign's replacement without proving again that nobody has reserved
+  file: internal/stock/sales/action_replace.go
+  find: "undone the pause.\n\tif err := m.stopAndProve(ctx, plan, r.Actor, reason); err != nil {"
+  replace: "undone the pause.\n\tif err := error(nil); err != nil {"
+  package: internal/stock/sales
+  test: TestACampaignWithAReservationIsNotReplaced
+
+- name: drop a confirmed change when its tab is closed
+  file: internal/console/console.go
+  find: r = r.WithContext(context.WithoutCancel(r.Context()))
+  replace: r = r.WithContext(r.Context())
+  package: internal/console
+  test: TestAConfirmedChangeOutlastsItsTab
+  tier: integration

@@ -97,7 +97,7 @@ func (s *shop) create(n int, version int64) (scopes []reservation.Scope) {
 	specs := make([]sales.Spec, n)
 	for i := range specs {
 		specs[i] = servicetest.Spec(reservation.VersionID{ActivityID: s.activity, SKUID: fmt.Sprint("s", s.skus+i), Version: version}, 1000, 1)
-		specs[i].StartsRelative = true
+		specs[i].StartsIn = new(time.Duration(0))
 		scopes = append(scopes, specs[i].Scopes()...)
 	}
 	s.skus += n

@@ -512,6 +512,9 @@ do_reject:
 do_release:
   en: Release the units…
   zh: 释放库存…
+do_replace:
+  en: 'Replace the campaign…'
+  zh: '替换活动清单…'
 do_reschedule:
   en: Reschedule…
   zh: 调整时间…
@@ -545,6 +548,9 @@ do_unhold:
 do_waiting:
   en: Overview
   zh: 总览
+done_already:
+  en: 'It was already so: nothing has changed for buyers.'
+  zh: '原本就是如此：对用户没有任何变化。'
 done_close:
   en: The sale is closed.
   zh: 秒杀已关闭。
@@ -1064,6 +1070,12 @@ nothing_found:
 nothing_left:
   en: 'All done: the task is resolved.'
   zh: 全部处理完毕，任务已解决。
+nothing_resumed:
+  en: 'Nothing was resumed. The list below says how to resume the SKUs that stay paused.'
+  zh: '没有恢复任何秒杀。下方列出了仍处于暂停状态的 SKU 及其恢复方法。'
+nothing_to_resume:
+  en: 'This would resume nothing. The list below says how to resume the SKUs that stay paused.'
+  zh: '此操作不会恢复任何秒杀。下方列出了仍处于暂停状态的 SKU 及其恢复方法。'
 nothing_yet:
   en: Nothing has changed yet. Check the numbers, then confirm.
   zh: 尚未生效。请核对数字后确认。
@@ -1424,8 +1436,8 @@ refused_time:
   en: Invalid time format. Nothing was changed.
   zh: 时间无法识别，未做任何更改。
 refused_times:
-  en: The schedule was not changed. The end must be after the start and at least a day before the keys expire. A sale with buyers cannot be postponed, and a closed or rolled sale cannot be rescheduled. A form cannot be submitted twice.
-  zh: 时间未修改。结束时间必须晚于开始时间，并且比数据过期至少早一天。已有用户的秒杀不能推迟开始；已关闭或已换版的秒杀不能调整。已提交过的表单不会再次生效。
+  en: 'The schedule was not changed. The end must be after the start and at least a day before the keys expire; for a later date, replace the campaign before it starts. A sale with buyers cannot be postponed, and a closed or rolled sale cannot be rescheduled. If somebody has moved the times since your preview, preview again.'
+  zh: '时间未修改。结束时间必须晚于开始时间，并且比数据过期至少早一天；如需更晚的日期，请在开始前替换活动清单。已有用户的秒杀不能推迟开始；已关闭或已换版的秒杀不能调整。如果预览后时间已被他人修改，请重新预览。'
 refused_token:
   en: Invalid token.
   zh: 令牌错误。
@@ -1487,6 +1499,12 @@ repair_pending_approval:
 repair_planned:
   en: planned
   zh: 已计划
+replace_campaign:
+  en: 'Replace the campaign'
+  zh: '替换活动清单'
+replace_note:
+  en: 'This list replaces the whole campaign, as its next version: a SKU that it lacks is removed, and all SKUs get these times. Pauses and holds carry over. It works until a minute before the start.'
+  zh: '此清单将作为下一个版本替换整个活动：清单中没有的 SKU 会被移除，所有 SKU 都使用这里的时间。已有的暂停和暂停自动修复会保留。开始前一分钟之前均可替换。'
 reports:
   en: Reports
   zh: 报告
@@ -1548,6 +1566,9 @@ refused_not_ready:
 retired_note:
   en: Redis no longer has this bucket. The roll had already moved its unsold units on, so it needs no repair.
   zh: Redis 中已没有此库存桶。未售出的库存在切换版本时已转走，因此无需修复。
+retyped:
+  en: 'You have changed the times since the last preview. This is their preview: confirm it again.'
+  zh: '上次预览后时间已被修改。以下是新的预览，请再次确认。'
 rolled_note:
   en: 'This version was rolled, and its unsold units have moved on. The totals of its buckets still include them. The sale continues in:'
   zh: 此版本已切换，未售出的库存已转走，但仍计在各库存桶的总量中。秒杀继续于：

@@ -1437,6 +1437,25 @@ ready.offline_step:
 ready.gateways_unread:
   en: The gateways are unchecked, because their reports cannot be read
   zh: 网关未检查：无法读取网关的上报
+ready.refused_id:
+  en: 'The gateway service rejects ids with a dot, so nobody can buy {ids}'
+  zh: '网关服务不接受含“.”的编号，无人能够抢购 {ids}'
+ready.refused_id_step:
+  en: 'Create the sale again with "-" or "_" instead, and close this one.'
+  zh: '请改用“-”或“_”重新创建秒杀，并关闭现有的秒杀。'
+ready.misspelled:
+  en: 'Your stock table writes {typed} as {row}, so the orders of a SKU would never be counted'
+  zh: '库存表把 {typed} 记为 {row}，因此某个 SKU 的订单永远不会被统计'
+ready.misspelled_step:
+  en: 'Create the sale again as {row}, and close this one: `reconciler scope close {flags}`.'
+  zh: '请用 {row} 重新创建秒杀，并关闭现有的秒杀：`reconciler scope close {flags}`。'
+ready.never_reported:
+  en: 'The gateways are unchecked, because no instance of the gateway service has ever reported'
+  zh: '网关未检查：网关服务从未有实例上报'
+ready.no_units:
+  en: '{n} SKUs have a quota of 0, and will be sold out from the start: {skus}'
+  one: 'SKU {skus} has a quota of 0, and will be sold out from the start'
+  zh: '有 {n} 个 SKU 的件数为 0，一开始就会售罄：{skus}'
 ready.no_gateway:
   en: No instance of the gateway service is reporting
   zh: 网关服务没有任何实例在上报
@@ -1803,6 +1822,132 @@ list.omitted:
   en: '{n} SKUs are not in this list, but stay in the sale: {skus}. To end them permanently, run `reconciler scope close {flags} --reason "removed from the list"`.'
   one: SKU {skus} is not in this list, but stays in the sale. To end it permanently, run `reconciler scope close {flags} --reason "removed from the list"`.
   zh: 有 {n} 个 SKU 不在此清单中，但仍会参与秒杀：{skus}。如需永久结束，请执行 `reconciler scope close {flags} --reason "已从清单删除"`。
+create.closed:
+  en: 'Nothing was created: the sale is closed permanently, and cannot sell again in this version ({sale}).'
+  zh: '未创建任何内容：该秒杀已永久关闭，无法在此版本中再次售卖（{sale}）。'
+create.ended:
+  en: 'Nothing was created: the sale exists, and ended at {at} ({sale}).'
+  zh: '未创建任何内容：该秒杀已存在，并已于 {at} 结束（{sale}）。'
+create.superseded:
+  en: 'Nothing was created: the sale exists, but gateways sell version {current} ({sale}).'
+  zh: '未创建任何内容：该秒杀已存在，但网关售卖的是版本 {current}（{sale}）。'
+create.differs:
+  en: 'Nothing was created: the sale already exists with other values ({sale}). It has total {units} and buckets {buckets}, starts at {starts}, ends at {ends}, and is retained until {until}.'
+  zh: '未创建任何内容：该秒杀已存在，且取值不同（{sale}）。现有件数为 {units}，库存桶数为 {buckets}，{starts} 开始，{ends} 结束，数据保留至 {until}。'
+create.way_replace:
+  en: 'Until the campaign starts, you can give it a whole new list: `reconciler scope replace --activity {activity} --version {current} --file FILE --starts START --ends END`.'
+  zh: '活动开始前，可以用完整的新清单替换它：`reconciler scope replace --activity {activity} --version {current} --file FILE --starts START --ends END`。'
+create.way_next:
+  en: 'For the next round, create version {next} of activity {activity} with `reconciler scope create`.'
+  zh: '如需下一轮秒杀，请创建活动 {activity} 的版本 {next}：`reconciler scope create`。'
+create.way_unfinished:
+  en: 'Its creation is unfinished. Repeat it with the first values, or create version {next} of activity {activity} with `reconciler scope create`.'
+  zh: '其创建尚未完成。请用最初的取值重新创建，或创建活动 {activity} 的版本 {next}：`reconciler scope create`。'
+create.way_current:
+  en: 'Version {current} of activity {activity} has started. To add a SKU, give that version to `reconciler scope create`.'
+  zh: '活动 {activity} 的版本 {current} 已经开始。如需添加 SKU，请用该版本号创建：`reconciler scope create`。'
+create.way_reopen:
+  en: 'Other SKUs of the activity still sell, so leave this one out. To sell it again, create it under another activity id, or run `reconciler scope roll --activity {activity} --reopen {sku}`.'
+  zh: '该活动的其他 SKU 仍在售卖，请从清单中去掉此 SKU。如需再次售卖，请用另一个活动 ID 创建，或执行 `reconciler scope roll --activity {activity} --reopen {sku}`。'
+create.way_extend:
+  en: 'Other SKUs of the activity still sell, so leave this one out. To sell it again now, move its end with `reconciler scope reschedule {flags} --ends +1h`. For a later time, create it under another activity id.'
+  zh: '该活动的其他 SKU 仍在售卖，请从清单中去掉此 SKU。如需立即再次售卖，请推迟结束时间：`reconciler scope reschedule {flags} --ends +1h`。如需稍后售卖，请用另一个活动 ID 创建。'
+create.way_adjust:
+  en: 'To add units, use `reconciler scope supply {flags} --add N --reason "why"`, or withdraw some likewise. To move its times, use `reconciler scope reschedule {flags} --ends END`.'
+  zh: '如需增加件数，请使用 `reconciler scope supply {flags} --add N --reason "理由"`，撤回同理。如需调整时间，请使用 `reconciler scope reschedule {flags} --ends END`。'
+create.version_omitted:
+  en: 'Nothing was changed: `version` is missing, which means 1, but activity {activity} has version {newest}. Name the version.'
+  zh: '未作任何修改：没有填写 `version` 即表示版本 1，但活动 {activity} 已有版本 {newest}。请指定版本。'
+create.times_unverified:
+  en: 'SKU {skus} of activity {activity} exists and keeps its times. It has no record of the times that were typed for it, so check that they are the ones you mean.'
+  zh: '活动 {activity} 的 SKU {skus} 已存在，其时间保持不变。系统没有记录创建时填写的时间，请核对现有时间是否符合预期。'
+create.refused_id:
+  en: 'Nothing was created: the gateway service rejects ids with a dot, so nobody could buy {ids}. Use "-" or "_" instead.'
+  zh: '未创建任何内容：网关服务不接受含“.”的编号，无人能够抢购 {ids}。请改用“-”或“_”。'
+create.misspelled:
+  en: 'Your stock table writes {typed} as {row}.'
+  zh: '库存表把 {typed} 记为 {row}。'
+create.misspelled_way:
+  en: 'Nothing was created, because orders under another spelling would never be counted. Write the ids as your table does.'
+  zh: '未创建任何内容，因为写法不同的订单永远不会被统计。请按库存表的写法填写编号。'
+create.already:
+  en: 'Nothing was changed: the sale already exists as described.'
+  zh: '未作任何修改：该秒杀已按此内容存在。'
+replace.one_campaign:
+  en: 'Nothing was changed: the list has several activities or versions. Replace one campaign at a time, and name only its current version.'
+  zh: '未作任何修改：清单中有多个活动或版本。每次只能替换一个活动，且只能填写其当前版本。'
+replace.imported:
+  en: 'Nothing was changed: activity {activity} was imported from your own tool. Change it there.'
+  zh: '未作任何修改：活动 {activity} 由自有工具导入，请在该工具中修改。'
+replace.outdated:
+  en: 'Nothing was changed: version {old} of activity {activity} was replaced by version {current}, which has another list. Review that one, and then use `reconciler scope replace --activity {activity} --version {current} --file FILE --starts START --ends END`.'
+  zh: '未作任何修改：活动 {activity} 的版本 {old} 已被版本 {current} 取代，且清单不同。请先核对该版本，再使用 `reconciler scope replace --activity {activity} --version {current} --file FILE --starts START --ends END`。'
+replace.unfinished:
+  en: 'Nothing was changed: the creation of version {old} of activity {activity} is unfinished. Repeat that request first.'
+  zh: '未作任何修改：活动 {activity} 的版本 {old} 尚未创建完成。请先重新提交该请求。'
+replace.started:
+  en: 'Nothing was changed: version {old} of activity {activity} has started, or starts within a minute.'
+  zh: '未作任何修改：活动 {activity} 的版本 {old} 已经开始，或将在一分钟内开始。'
+replace.sold:
+  en: 'Nothing was changed: buyers have reserved in version {old} of activity {activity}.'
+  zh: '未作任何修改：活动 {activity} 的版本 {old} 已有用户预占。'
+replace.way_running:
+  en: 'Move its times with `reconciler scope reschedule --activity {activity} --ends END`, add units with `reconciler scope supply --activity {activity} --sku SKU --version {current} --add N --reason "why"`, or add a SKU to that version with `reconciler scope create`.'
+  zh: '可用 `reconciler scope reschedule --activity {activity} --ends END` 调整时间，用 `reconciler scope supply --activity {activity} --sku SKU --version {current} --add N --reason "理由"` 增加件数，或用 `reconciler scope create` 向该版本添加 SKU。'
+replace.sold_meanwhile:
+  en: 'Redis lost the pause of the replaced version, and buyers have reserved in it. They keep their units, which the new version does not know of. Compare `reconciler scope show --activity {activity} --version {old}`, and withdraw as many from the new version.'
+  zh: 'Redis 丢失了被替换版本的暂停，已有用户在其中预占。这些用户会保留其库存，而新版本并未扣除这部分。请查看 `reconciler scope show --activity {activity} --version {old}`，并从新版本撤回相同的件数。'
+replace.added:
+  en: 'SKUs added ({n}): {skus}'
+  zh: '新增 SKU（{n} 个）：{skus}'
+replace.removed:
+  en: 'SKUs removed ({n}): {skus}'
+  zh: '移除 SKU（{n} 个）：{skus}'
+replace.resized:
+  en: 'SKUs with other units ({n}): {skus}'
+  zh: '件数有变的 SKU（{n} 个）：{skus}'
+replace.moved:
+  en: 'SKUs with other times ({n}): {skus}'
+  zh: '时间有变的 SKU（{n} 个）：{skus}'
+replace.paused:
+  en: 'SKUs that stay paused ({n}): {skus}'
+  zh: '保持暂停的 SKU（{n} 个）：{skus}'
+change.already:
+  en: 'It was already so: nothing has changed for buyers.'
+  zh: '原本就是如此：对用户没有任何变化。'
+change.nothing_resumed:
+  en: 'Nothing was resumed.'
+  zh: '没有恢复任何秒杀。'
+mistake.skipped_numbers:
+  en: 'activity {activity} would jump from version {newest} to {next}, and no lower number could be sold afterwards: did you mean {meant}?'
+  zh: '活动 {activity} 的版本将从 {newest} 跳到 {next}，此后更低的版本都无法售卖。是否想填 {meant}？'
+mistake.foreign:
+  en: 'version {next} would permanently replace version {foreign} of activity {activity}, which this database does not know and which may be another environment''s sale: use another activity id, redis.db or redis.key_prefix; if the sale is yours, `reconciler scope import` it first'
+  zh: '版本 {next} 将永久取代活动 {activity} 的版本 {foreign}。本数据库没有登记该版本，它可能属于其他环境。请改用其他活动 ID、redis.db 或 redis.key_prefix；如果确实是本环境的秒杀，请先执行 `reconciler scope import`'
+mistake.never_current:
+  en: 'nobody could buy version {number} of activity {activity}, since gateways sell only the highest, {highest}: use {highest} to join it, or {higher} to replace it'
+  zh: '网关只售卖最高版本 {highest}，因此无人能够抢购活动 {activity} 的版本 {number}。加入现有版本请填 {highest}，取代它请填 {higher}'
+mistake.past_end:
+  en: 'the end {ends} is in the past (now is {now}), so nothing would be sold: check year, day and zone'
+  zh: '结束时间 {ends} 已经过去（现在是 {now}），不会卖出任何商品。请检查年份、日期和时区'
+mistake.last_year:
+  en: 'the start {starts} is a year before the end, so the sale would open at once: did you mean {meant}?'
+  zh: '开始时间 {starts} 比结束时间早一年，秒杀会立即开始。是否想填 {meant}？'
+mistake.interruption:
+  en: '{old} is on sale and would stop at once, and the new version would not sell ({state}): correct the new one, create it after {ends}, or close the old one first'
+  zh: '{old} 正在售卖，将会立即停止，而新版本暂时无法售卖（{state}）。请修改新版本、等到 {ends} 之后再创建，或先关闭旧版本'
+mistake.hidden_sku:
+  en: '{sku} ({state})'
+  zh: '{sku}（{state}）'
+mistake.hides:
+  en: 'gateways would look for every SKU of activity {activity} in version {next}, so nobody could buy SKU {skus} any more: list all SKUs in the new version, or change the current one with `scope replace`, `scope supply` or `scope reschedule`'
+  zh: '网关将在版本 {next} 中查找活动 {activity} 的所有 SKU，因此无人能再抢购 SKU {skus}。请把所有 SKU 都列入新版本，或用 `scope replace`、`scope supply` 或 `scope reschedule` 修改当前版本'
+mistake.same_times:
+  en: 'SKUs that have different times would all get the same: name one with `--sku`, or move each one''s own end with `--longer-by`'
+  zh: '时间各不相同的 SKU 将被改成相同的时间。请用 `--sku` 指定一个，或用 `--longer-by` 分别延长'
+list.own_times:
+  en: 'The times in column {columns} are ignored: all SKUs get the start and end that you give for the whole list.'
+  zh: '{columns} 列中的时间会被忽略：所有 SKU 都使用为整份清单填写的开始和结束时间。'
 list.dotted:
   en: The bundled gateways (reserve.lua and the clients) reject ids with a dot, so they cannot sell {ids}. Use "-" or "_" instead, unless your gateway has its own script.
   zh: 自带的网关（reserve.lua 及各客户端）不接受含“.”的编号，因此无法售卖 {ids}。除非网关使用自己的脚本，否则请改用“-”或“_”。

@@ -44,6 +44,8 @@ var (
 		`\b(starts?|ends?|ean|upc|gtin|year|position|sort|tax|msrp|rrp|published|visible|backorders|download)\b|\bno$|^(size|product online)$|^attribute |` +
 		`名称|序号|排序|尺码|条码|限购|\p{Han}id$`)
 
+	saleTime = regexp.MustCompile(`\b(starts?|ends?|begins?)\b|(start|end|begin)(time|date)|开始|结束|开抢|开售|截止|起止`)
+
 	camelCase  = regexp.MustCompile(`([a-z])([A-Z])`)
 	separators = regexp.MustCompile(`[^\pL\pN?]+`)
 )

@@ -145,3 +145,10 @@ func (s columnSet) find(selector string) (_ Column, problem texts.Text) {
 		return Column{}, texts.Say("list.same_name", "column", quote(selector), "columns", found)
 	}
 }
+
+// timeColumns returns the unused columns that seem to give the SKUs their own start or end.
+func (l *List) timeColumns() columnSet {
+	unused := columnSet(l.Columns).without(l.SKUColumn).without(l.UnitsColumn)
+
+	return unused.where(func(c Column) bool { return len(c.values) > 0 && c.is(saleTime) })
+}

@@ -41,6 +41,9 @@ func (t table) list(choice Choice) (List, error) {
 	if name := l.SKUColumn.Name; looksLikeID(name) {
 		l.Warnings = append(l.Warnings, rowProblem(t.headerRow().line, name, texts.Say("list.maybe_sku")))
 	}
+	if times := l.timeColumns(); len(times) > 0 {
+		l.Warnings = append(l.Warnings, texts.Say("list.own_times", "columns", times))
+	}
 	l.Warnings = append(l.Warnings, damagedIDs(l.Items)...)
 	return l, nil
 }

@@ -1,0 +1,40 @@
+package pgstore
+
+import (
+	"context"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// ClaimForm reports whether the caller is the first to get a form of the console, on any instance. Otherwise it returns
+// the first one's answer, which is nil until there is one. It forgets the forms that were sent over an hour ago.
+func (s *Store) ClaimForm(ctx context.Context, form string) (first bool, answer []byte, _ error) {
+	const action = "look for an earlier click on the form"
+
+	claimed, err := s.pool.Exec(ctx, `
+		WITH forgotten AS (DELETE FROM seckill.form_answer WHERE sent_at < clock_timestamp() - interval '1 hour' AND form <> $1)
+		INSERT INTO seckill.form_answer (form) VALUES ($1) ON CONFLICT DO NOTHING`, form)
+	if err != nil || claimed.RowsAffected() == 1 {
+		return err == nil, nil, failed(action, err)
+	}
+
+	err = s.pool.QueryRow(ctx, `SELECT answer FROM seckill.form_answer WHERE form = $1`, form).Scan(&answer)
+	if errors.Is(err, pgx.ErrNoRows) { // it was released meanwhile
+		return false, nil, nil
+	}
+
+	return false, answer, failed(action, err)
+}
+
+// AnswerForm stores the answer to a claimed form.
+func (s *Store) AnswerForm(ctx context.Context, form string, answer []byte) error {
+	_, err := s.pool.Exec(ctx, `UPDATE seckill.form_answer SET answer = $2 WHERE form = $1`, form, answer)
+	return failed("store the answer to the form", err)
+}
+
+// ReleaseForm lets a claimed form be tried again.
+func (s *Store) ReleaseForm(ctx context.Context, form string) error {
+	_, err := s.pool.Exec(ctx, `DELETE FROM seckill.form_answer WHERE form = $1`, form)
+	return failed("let the form be sent again", err)
+}
