@@ -92,7 +92,7 @@ var pooledCommands = []struct {
 	{line: "scope pause $ACTIVITY --reason test"},
 	{line: "scope resume $ACTIVITY"},
 	{line: "scope create --activity next --sku phone --version 1 --total 20 --buckets 1 --starts now --ends +1h"},
-	{line: "scope replace --activity next --sku phone --version 1 --total 20 --buckets 1 --starts now --ends +1h"},
+	{line: "scope replace --activity next --sku phone --version 1 --total 20 --buckets 1 --starts now --ends +1h", dedicated: true},
 	{line: "scope supply --activity next --sku phone --version 1 --withdraw 1 --reason test", dedicated: true},
 	{line: "scope reschedule --activity next --longer-by 1m --yes --reason test", dedicated: true},
 	{line: "scope roll --activity next --prepare --reason test", dedicated: true},

@@ -114,7 +114,7 @@ func addCreation(a *app, cmd *cobra.Command, versionUsage string, action creatio
 	out := outputFlag(a, cmd)
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		spec.TakeTimes(starts, ends)
+		spec = spec.WithTimes(starts, ends)
 		spec.VersionOmitted = !f.Changed("version")
 
 		specs, err := a.readVersions(cmd, &from, spec)
@@ -198,7 +198,7 @@ func (a *app) sayStarts(created []sales.Offer) {
 func filtersOf(offers []sales.Offer) []pgstore.ScopeFilter {
 	filters := make([]pgstore.ScopeFilter, len(offers))
 	for i, o := range offers {
-		filters[i] = pgstore.ScopeFilter{Selection: o.VersionID.Selection()}
+		filters[i] = pgstore.ScopeFilter{Selection: o.Selection()}
 	}
 	return filters
 }

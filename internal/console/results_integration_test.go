@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -191,7 +192,7 @@ func TestTheAPITakesJSONAsProgramsWriteIt(t *testing.T) {
 
 	s := newShop(t, asOperator(t))
 	api := s.program(changeToken)
-	id := fmt.Sprint(time.Now().UnixNano() | 1) // no float64 has it
+	id := strconv.FormatInt(time.Now().UnixNano()|1, 10) // no float64 has it
 	const sale = `"starts": "+24h", "ends": "+26h"`
 	activity := "/activities/" + id
 	create := func(fields string) string { return `{"activity": ` + id + `, ` + sale + `, ` + fields + `}` }

@@ -220,13 +220,9 @@ func (c *Console) applyTimes(f *form, d *saleChange) error {
 	d.Plans = change.Plans
 	d.Warnings = change.Warnings
 	// To a form that is sent twice, its own change is no news.
-	d.AlreadySo = err == nil && change.AlreadySo() && (isAPI(f.r) || !slices.ContainsFunc(d.Plans, moves))
+	d.AlreadySo = err == nil && change.AlreadySo() && (isAPI(f.r) || !slices.ContainsFunc(d.Plans, sales.Rescheduled.Moves))
 
 	return err
-}
-
-func moves(p sales.Rescheduled) bool {
-	return !p.Before.StartsAt.Equal(p.After.StartsAt) || !p.Before.EndsAt.Equal(p.After.EndsAt)
 }
 
 // TypedTimes tells whether a form is confirmed with the times of its preview.

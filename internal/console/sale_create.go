@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/seckill/reconciler/internal/report/apitypes"
@@ -82,7 +83,7 @@ func (c *Console) fillWithCampaign(r *http.Request) error {
 		return err
 	}
 
-	r.Form = url.Values{"version": {fmt.Sprint(version)}}
+	r.Form = url.Values{"version": {strconv.FormatInt(version, 10)}}
 	if len(open) == 0 {
 		return nil
 	}
@@ -93,7 +94,7 @@ func (c *Console) fillWithCampaign(r *http.Request) error {
 	}
 
 	r.Form.Set("sku", list.Text())
-	r.Form.Set("buckets", fmt.Sprint(open[0].Buckets))
+	r.Form.Set("buckets", strconv.FormatInt(open[0].Buckets, 10))
 	r.Form.Set("starts", open[0].StartsAt.In(readersZone(r)).Format(time.RFC3339Nano))
 	r.Form.Set("ends", open[0].EndsAt.In(readersZone(r)).Format(time.RFC3339Nano))
 
@@ -170,7 +171,7 @@ func (d *creation) read(f *form) error {
 		ActivityID: activityID, Version: f.number("version", "1"), VersionOmitted: f.text("version") == "",
 		Buckets: f.number("buckets", "1"), AllowSmall: f.flag("allow_small"), Retention: cmp.Or(f.duration("retention"), sales.DefaultRetention),
 	}
-	common.TakeTimes(neededInstant(f, "starts"), neededInstant(f, "ends"))
+	common = common.WithTimes(neededInstant(f, "starts"), neededInstant(f, "ends"))
 
 	d.List = readSKUs(f)
 	if f.err != nil {

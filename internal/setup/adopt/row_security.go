@@ -2,6 +2,7 @@ package adopt
 
 import (
 	"context"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -37,12 +38,17 @@ func readSecured(ctx context.Context, tx pgx.Tx, relations []uint32) ([]securedT
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[securedTable])
 }
 
-// question takes the flag that gives the plan a SELECT over the table.
-func (t securedTable) question(flag string) texts.Text {
-	question := texts.Say("adopt.mark_secured", "table", t.Name, "owner", t.Owner, "flag", flag)
-	if t.Forced {
-		return texts.Sentences(question, texts.Say("adopt.mark_forced", "table", t.Name))
+// securedMarks takes the flag that gives the plan a SELECT over the tables.
+func (p Plan) securedMarks(tables []securedTable, flag string) string {
+	var marks strings.Builder
+	for _, t := range tables {
+		question := texts.Say("adopt.mark_secured", "table", t.Name, "owner", t.Owner, "flag", flag)
+		if t.Forced {
+			question = texts.Sentences(question, texts.Say("adopt.mark_forced", "table", t.Name))
+		}
+
+		marks.WriteString(p.mark("--", question))
 	}
 
-	return question
+	return marks.String()
 }

@@ -81,9 +81,7 @@ func (p Plan) newSetup(db database) (*setup, error) {
 	for _, question := range slices.Concat(p.questionsOnTrigger(), questionsOnWrites(m, db)) {
 		s.Marks += p.mark("--", question)
 	}
-	for _, table := range db.Secured {
-		s.Marks += p.mark("--", table.question("--orders"))
-	}
+	s.Marks += p.securedMarks(db.Secured, "--orders")
 	for _, warning := range slices.Concat(check.RowLimitWarnings(OrdersFile, p.Found.OwnSelect), warningsOnWrites(m, db)) {
 		s.Marks += p.warning("--", warning)
 	}

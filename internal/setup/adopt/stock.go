@@ -140,9 +140,7 @@ func (s *stockSelect) sample(ctx context.Context, tx pgx.Tx) error {
 
 // stockMarks are written to setup.sql, so that stock.sql can be passed to a later plan as it is.
 func (p Plan) stockMarks(s *stockSelect) (marks string) {
-	for _, table := range s.secured {
-		marks += p.mark("--", table.question("--stock"))
-	}
+	marks = p.securedMarks(s.secured, "--stock")
 
 	if s.incomplete > 0 {
 		marks += p.mark("--", texts.Say("adopt.mark_stock_null", "count", s.incomplete))

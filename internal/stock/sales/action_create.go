@@ -83,7 +83,7 @@ func (m *Manager) unguarded() *Manager {
 }
 
 // Described returns the offers of the described versions, without those that they displace.
-func (c Creation) Described() []Offer {
+func (c *Creation) Described() []Offer {
 	return slices.DeleteFunc(slices.Clone(c.Offers), func(o Offer) bool { return o.displaced })
 }
 

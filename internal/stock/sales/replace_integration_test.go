@@ -133,8 +133,13 @@ func TestAnIDThatTheShopSpellsDifferentlyIsRefused(t *testing.T) {
 	const uuid = "0a1b2c3d-0000-0000-0000-00000000000f"
 
 	for _, c := range []struct{ typ, row, typed string }{
-		{"bigint", "17", "0017"}, {"int", "0", "-0"}, {"numeric", "17", "017"}, {"citext", "Tee", "tee"},
-		{"uuid", uuid, strings.ToUpper(uuid)}, {"uuid", uuid, strings.ReplaceAll(uuid, "-", "")}, {"text", "17", "0017"},
+		{"bigint", "17", "0017"},
+		{"int", "0", "-0"},
+		{"numeric", "17", "017"},
+		{"citext", "Tee", "tee"},
+		{"uuid", uuid, strings.ToUpper(uuid)},
+		{"uuid", uuid, strings.ReplaceAll(uuid, "-", "")},
+		{"text", "17", "0017"},
 	} {
 		b.spec.ActivityID += "x"
 		saletest.Exec(t, b.owner, `DROP VIEW IF EXISTS seckill.stock_evidence;

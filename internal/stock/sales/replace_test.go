@@ -28,7 +28,7 @@ func (b bench) list(version int64, skus, starts, ends string) (specs []sales.Spe
 		b.succeeds(err)
 
 		spec := sales.Spec{ActivityID: b.spec.ActivityID, SKUID: sku, Version: version, Total: total, Buckets: 1, Retention: sales.DefaultRetention}
-		spec.TakeTimes(from, until)
+		spec = spec.WithTimes(from, until)
 		specs = append(specs, spec)
 	}
 

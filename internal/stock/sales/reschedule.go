@@ -183,9 +183,16 @@ func (t Times) plan(v, first reservation.Version) Rescheduled {
 		p.Slips = append(p.Slips, texts.Say("mistake.same_times"))
 	}
 	p.Shortens = shortens(v, p.After, now)
-	typedAny := t.Starts != nil || t.Ends != nil // without times, the registered ones are written again
-	p.AlreadySo = typedAny && v.StartsAt.Equal(p.After.StartsAt) && v.EndsAt.Equal(p.After.EndsAt)
+	p.AlreadySo = t.areSetIn(p)
 	return p
+}
+
+// areSetIn is false without times, because those ask to write the registered ones again.
+func (t Times) areSetIn(p Rescheduled) bool { return (t.Starts != nil || t.Ends != nil) && !p.Moves() }
+
+// Moves reports whether the times differ before and after.
+func (p Rescheduled) Moves() bool {
+	return !p.Before.StartsAt.Equal(p.After.StartsAt) || !p.Before.EndsAt.Equal(p.After.EndsAt)
 }
 
 func shortens(before, after reservation.Version, now time.Time) bool {

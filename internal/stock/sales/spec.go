@@ -31,12 +31,14 @@ type Spec struct {
 	StartsIn, EndsIn *time.Duration
 }
 
-// TakeTimes sets the times as they were typed.
-func (s *Spec) TakeTimes(starts, ends Instant) {
+// WithTimes returns the description with the times as they were typed.
+func (s Spec) WithTimes(starts, ends Instant) Spec {
 	s.StartsAt = starts.At
 	s.StartsIn = starts.fromNow()
 	s.EndsAt = ends.At
 	s.EndsIn = ends.fromNow()
+
+	return s
 }
 
 // typedTimes is the same whenever the same times are typed. It is stored, so its wording must stay.
