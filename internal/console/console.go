@@ -127,14 +127,14 @@ func (c *Console) Register(s Server) {
 		change(page, c.changeSales(path.Base(page)))
 	}
 	change("GET /scopes/new", c.create)
-	change("POST /scopes/new", c.once(c.create, http.StatusBadRequest))
+	change("POST /scopes/new", c.once(c.create, http.StatusBadRequest, creationLimit))
 	change("GET /activities/{activity}/replace", c.create)
-	change("POST /activities/{activity}/replace", c.once(c.create, http.StatusBadRequest))
+	change("POST /activities/{activity}/replace", c.once(c.create, http.StatusBadRequest, creationLimit))
 	change("POST /activities/{activity}", c.changeActivity)
 	change("POST /activities/{activity}/rebuild", c.rebuildActivity)
 	change("POST /account/released", c.releasedBuyers)
-	change("POST /tasks/group", c.once(c.decideGroup, http.StatusInternalServerError)) // a refusal of some may follow a change of others
-	change("POST /tasks/{id}", c.once(c.decideTask, http.StatusInternalServerError))
+	change("POST /tasks/group", c.once(c.decideGroup, http.StatusInternalServerError, pageLimit)) // a refusal of some may follow a change of others
+	change("POST /tasks/{id}", c.once(c.decideTask, http.StatusInternalServerError, pageLimit))
 	change("POST /jobs/{name}", c.changeJob)
 	change("POST /mode", c.changeMode)
 	c.registerAPI(read, change)

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -8,6 +9,8 @@ import (
 	"maps"
 	"net/http"
 	"time"
+
+	"github.com/seckill/reconciler/internal/admin"
 )
 
 // onceField is drawn for each page, so that a form which is sent twice differs from one that is filled in again.
@@ -32,6 +35,14 @@ func (a *recordedAnswer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// tokenPlaceholder stands for the form token in a stored page, since others may read the database.
+const tokenPlaceholder = "<form token>"
+
+// with returns the answer with another value in its forms' token fields.
+func (a *recordedAnswer) with(oldToken, newToken string) *recordedAnswer {
+	return &recordedAnswer{a.Status, a.Fields, bytes.ReplaceAll(a.Body, []byte(`"`+oldToken+`"`), []byte(`"`+newToken+`"`))}
+}
+
 func (a *recordedAnswer) send(w http.ResponseWriter) {
 	maps.Copy(w.Header(), a.Fields)
 	w.WriteHeader(a.Status)
@@ -40,25 +51,27 @@ func (a *recordedAnswer) send(w http.ResponseWriter) {
 
 // once gives a form that is sent again, by a double click or a reload, the answer to the first. The answer is kept in
 // PostgreSQL, because the two may reach different instances. From the status failsFrom on, the form may be tried again.
-func (c *Console) once(h handler, failsFrom int) handler {
+// So may one that has no answer after the change's limit, because its instance has died.
+func (c *Console) once(h handler, failsFrom int, limit time.Duration) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if r.PostFormValue(onceField) == "" {
+		token := admin.CallerOf(r.Context()).FormToken
+		if r.PostFormValue(onceField) == "" || token == "" {
 			return h(w, r)
 		}
 
 		form := fmt.Sprintf("%x", sha256.Sum256([]byte(r.URL.Path+"?"+r.PostForm.Encode())))
-		earlier, err := c.claimForm(r.Context(), form)
+		earlier, err := c.claimForm(r.Context(), form, max(limit, 10*c.Patience))
 		if err != nil {
 			return err
 		}
 		if earlier != nil {
-			earlier.send(w)
+			earlier.with(tokenPlaceholder, token).send(w)
 			return nil
 		}
 
 		answer := &recordedAnswer{Status: http.StatusOK, Fields: http.Header{}}
 		err = h(answer, r)
-		c.settleForm(r.Context(), form, answer, err == nil && answer.Status < failsFrom)
+		c.settleForm(r.Context(), form, answer.with(token, tokenPlaceholder), err == nil && answer.Status < failsFrom)
 		if err == nil {
 			answer.send(w)
 		}
@@ -68,9 +81,9 @@ func (c *Console) once(h handler, failsFrom int) handler {
 }
 
 // claimForm returns nil if this request is to make the change. Otherwise it waits for the answer of the one that does.
-func (c *Console) claimForm(ctx context.Context, form string) (*recordedAnswer, error) {
+func (c *Console) claimForm(ctx context.Context, form string, limit time.Duration) (*recordedAnswer, error) {
 	for {
-		first, stored, err := c.Daemon.Postgres.ClaimForm(ctx, form)
+		first, stored, err := c.Daemon.Postgres.ClaimForm(ctx, form, limit)
 		if err != nil || first {
 			return nil, err
 		}
@@ -81,7 +94,7 @@ func (c *Console) claimForm(ctx context.Context, form string) (*recordedAnswer, 
 
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("this form was sent before, and that change has not ended yet: reload this page to see its result: %w", ctx.Err())
+			return nil, fmt.Errorf("this form was sent before, and that change has not ended yet: reload this page to see its result, or fill in the form again: %w", ctx.Err())
 		case <-time.After(answerPoll):
 		}
 	}

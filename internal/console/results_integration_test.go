@@ -37,7 +37,14 @@ func (v *visitor) doubleClick(page, button string, parts ...string) {
 	}
 	clicks.Wait()
 
-	reads(v.s.t, v.press(page, button, "checked"), parts...)
+	reloaded := v.press(page, button, "checked")
+	reads(v.s.t, reloaded, parts...)
+
+	token := formToken.FindStringSubmatch(page)[1]
+	stored := v.s.count(`seckill.form_answer WHERE position(convert_to($1, 'UTF8') IN decode(convert_from(answer, 'UTF8')::json ->> 'body', 'base64')) > 0`, token)
+	if stored > 0 || !strings.Contains(reloaded, token) {
+		v.s.t.Error("the form token must be in the page, and not in the database")
+	}
 }
 
 func TestASecondClickGetsTheFirstOnesResult(t *testing.T) {
@@ -52,7 +59,10 @@ func TestASecondClickGetsTheFirstOnesResult(t *testing.T) {
 		t.Errorf("the times have moved %d times, want 2", moves)
 	}
 
-	v.doubleClick(v.page(newSale(s, "bread", "7").page()), "create", "Change applied")
+	creation := v.page(newSale(s, "bread", "7").page())
+	v.doubleClick(creation, "create", "Change applied")
+	s.exec(`UPDATE seckill.form_answer SET answer = NULL, sent_at = now() - interval '59 minutes'`) // its instance has died
+	reads(t, v.press(creation, "create", "checked"), "already so")
 
 	broken := s.sellToo("x", "y", "z")
 	for _, scope := range broken {
@@ -88,6 +98,16 @@ func TestAConfirmationAppliesOnlyWhatWasPreviewed(t *testing.T) {
 	reads(t, v.press(preview, "reschedule", "a good day"), "Change applied")
 	if s.hoursLeft() != 3 {
 		t.Errorf("%d hours are left, want 3", s.hoursLeft())
+	}
+}
+
+func TestAConfirmationKeepsTheZoneOfItsPreview(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	preview := s.browser(changeToken).page(s.activityPath() + "/reschedule?longer_by=1h&zone=Asia/Shanghai")
+	if !strings.Contains(preview, `name="zone" value="Asia/Shanghai">`) {
+		t.Error("the page's script would put the browser's zone into the confirmation")
 	}
 }
 

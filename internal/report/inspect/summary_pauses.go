@@ -172,6 +172,9 @@ func (f *facts) pauseOf(b stores.LiveBucket) Problem {
 		p.rank, p.kind = rankSale, kindPaused
 	}
 	p.Step = texts.Say("problem.paused_by_step", "by", pause.By, "flags", flags)
+	if pause.Origin == pgstore.PauseOfReplacement {
+		p.Step = texts.Say("replace.interrupted", "activity", b.Scope.ActivityID, "old", b.Scope.Version)
+	}
 	if p.deliberate() && f.now.Sub(pause.At) >= remindAfter {
 		// The SKUs that were paused within one minute share their reminder.
 		p.reminder = fmt.Sprint("paused ", b.Scope.ActivityID, " ", pause.At.UTC().Format("2006-01-02T15:04Z"))

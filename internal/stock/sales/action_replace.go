@@ -97,6 +97,9 @@ func (m *Manager) applyReplacement(ctx context.Context, plan *replacement, r Cre
 	var err error
 	if plan.AlreadySo {
 		err = m.setCurrent(ctx, slices.MaxFunc(plan.Offers, func(a, b Offer) int { return a.EndsAt.Compare(b.EndsAt) }).Version)
+		if err == nil && plan.old < plan.specs[0].Version { // an interruption after the switch may have left a pause behind
+			err = m.carryOver(ctx, *plan)
+		}
 	} else {
 		err = m.switchVersions(ctx, plan, r, reason)
 	}
@@ -270,35 +273,75 @@ func (m *Manager) closeReplaced(ctx context.Context, plan *replacement, actor, r
 
 // callOffReplacement closes the version that a refused replacement has begun, and lifts its pause.
 func (m *Manager) callOffReplacement(ctx context.Context, plan replacement, actor string) error {
-	a, err := m.readActivity(ctx, plan.activityID)
+	discarded, err := m.discardBegun(ctx, plan.activityID, actor)
 	if err != nil {
 		return err
 	}
 
-	old := a.bucketsOf(plan.old)
-	pauses, err := m.postgres.Registry.Pauses(ctx, registeredOf(old))
+	old, pauses, err := m.readVersion(ctx, plan.activityID, plan.old)
 	if err != nil {
 		return err
 	}
 
-	begun := false
 	var onlyOurs []reservation.Scope
 	for _, b := range old {
-		ours := pausedForReplacement(pauses[b.Scope])
-		begun = begun || ours
-		if ours && !isClosed(b) && len(operatorsPauses(pauses[b.Scope])) == 0 {
+		if pausedForReplacement(pauses[b.Scope]) && !isClosed(b) && len(operatorsPauses(pauses[b.Scope])) == 0 {
 			onlyOurs = append(onlyOurs, b.Scope)
 		}
 	}
-	if !begun {
-		return nil
+
+	err = m.change(ctx, onlyOurs, lua.StateActive, pgstore.PauseOfReplacement, actor, "the replacement was refused")
+	if err == nil && !discarded.IsZero() {
+		return refuse(discarded)
 	}
 
-	if err := m.discard(ctx, a.unfinished(), actor); err != nil {
+	return err
+}
+
+// discardBegun closes what a replacement of the current version has begun, so that no creation can put it on sale on
+// top of what the current one sells. It returns what to tell the operator, if there was anything.
+func (m *Manager) discardBegun(ctx context.Context, activityID, actor string) (texts.Text, error) {
+	a, err := m.readActivity(ctx, activityID)
+	begun := a.unfinished()
+	if err != nil || len(begun) == 0 {
+		return texts.Text{}, err
+	}
+
+	current := pgstore.ScopesOf(registeredOf(a.bucketsOf(a.current)))
+	if ours, err := m.postgres.Registry.EverPaused(ctx, current, pgstore.PauseOfReplacement); err != nil || !ours {
+		return texts.Text{}, err
+	}
+
+	return texts.Say("replace.discarded", "begun", a.newest, "current", a.current, "activity", a.id), m.discard(ctx, begun, actor)
+}
+
+// resumeChosen also calls off an interrupted replacement whose pause it lifts. It then returns a warning.
+func (m *Manager) resumeChosen(ctx context.Context, c Chosen, r StateRequest) (warning texts.Text, _ error) {
+	var buckets []stores.LiveBucket
+	for _, s := range c.Sales {
+		buckets = append(buckets, s.Live...)
+	}
+
+	pauses, err := m.postgres.Registry.Pauses(ctx, registeredOf(buckets))
+	if err != nil {
+		return warning, err
+	}
+	if err := m.Change(ctx, c.Scopes(), lua.StateActive, r.Actor, r.Reason); err != nil {
+		return warning, err
+	}
+	if !slices.ContainsFunc(buckets, func(b stores.LiveBucket) bool { return pausedForReplacement(pauses[b.Scope]) }) {
+		return warning, nil
+	}
+
+	err = m.locked(ctx, r.ActivityID, func() (err error) {
+		warning, err = m.discardBegun(ctx, r.ActivityID, r.Actor)
 		return err
+	})
+	if err != nil {
+		return warning, fmt.Errorf("the sale is resumed, but the version that an interrupted replacement has begun is still open: close it: %w", err)
 	}
 
-	return m.change(ctx, onlyOurs, lua.StateActive, pgstore.PauseOfReplacement, actor, "the replacement was refused")
+	return warning, nil
 }
 
 // discard closes the buckets of versions that never became current.

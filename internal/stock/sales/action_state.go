@@ -74,7 +74,14 @@ func (m *Manager) Resume(ctx context.Context, r StateRequest) (change StateChang
 		return change, err
 	}
 
-	return m.reviewAndApply(ctx, r, change, lua.StateActive, func() error { return m.Change(ctx, change.Scopes(), lua.StateActive, r.Actor, r.Reason) })
+	var warning texts.Text
+	result, err := m.reviewAndApply(ctx, r, change, lua.StateActive, func() (err error) {
+		warning, err = m.resumeChosen(ctx, change.Chosen, r)
+		return err
+	})
+	result.Warnings = appendNew(result.Warnings, warning.EN)
+
+	return result, err
 }
 
 // Close ends the chosen sales permanently, and abandons their lost buckets.

@@ -46,7 +46,7 @@ func (m *Manager) choosePausesToLift(ctx context.Context, c Chosen, all []reserv
 	}
 
 	if !c.named {
-		wasPaused, err := m.postgres.Registry.EverPausedAsActivity(ctx, all)
+		wasPaused, err := m.postgres.Registry.EverPaused(ctx, all, pgstore.PauseOfActivity)
 		// A rebuild leaves imported sales paused, and that counts as a pause of the activity.
 		rebuilt := slices.ContainsFunc(all, func(s reservation.Scope) bool { return pauses[s].OnlyRebuild() })
 		if err != nil || wasPaused || rebuilt {

@@ -245,7 +245,7 @@ func (a activity) wayForward(old Offer) texts.Text {
 		return texts.Say("create.way_unfinished", "activity", a.id, "next", a.newest+1)
 	case !maySell:
 		return texts.Say("create.way_next", "activity", a.id, "next", a.newest+1)
-	case !slices.ContainsFunc(current, isImported) && !startsSoon(current):
+	case !slices.ContainsFunc(current, isImported) && !startsSoon(current) && !a.wasRolledInto(a.current):
 		return texts.Say("create.way_replace", "activity", a.id, "current", a.current)
 	case old.VersionID.Version < a.current:
 		return texts.Say("create.way_current", "activity", a.id, "current", a.current)

@@ -57,7 +57,7 @@ func (b bench) replicate() (failOver func()) {
 func TestAReplacementThatStopsAtAnyWriteIsFinishedByARerun(t *testing.T) {
 	t.Parallel()
 
-	for _, meanwhile := range []string{"nothing", "the start", "a failover", "another list"} {
+	for _, meanwhile := range []string{"nothing", "the start", "a failover", "another list", "a resume and the start", "a pause"} {
 		t.Run(meanwhile, func(t *testing.T) {
 			t.Parallel()
 
@@ -96,13 +96,28 @@ func (b bench) rerun(meanwhile string, writes int, failOver func()) {
 	list := "a:11 b:21 d:41"
 	want := "a:11 b:21:PAUSED d:41"
 
+	current, _, _ := b.Redis.CurrentVersion(b.t.Context(), b.spec.ActivityID)
+	calledOff := meanwhile == "a resume and the start" && current == 1
+
 	switch meanwhile {
+	case "a resume and the start":
+		if calledOff {
+			b.state(b.Resume(b.t.Context(), b.ofSKUs("a", "c")))
+			b.wantOffered("a:10 b:20:PAUSED c:30")
+		}
+		b.moveVersion(1, -time.Minute, time.Hour)
+	case "a pause":
+		pause := b.ofSKUs("a")
+		pause.Version = &version
+		if _, err := b.Pause(b.t.Context(), pause); err == nil { // otherwise the version is closed by now
+			want = "a:11:PAUSED b:21:PAUSED d:41"
+		}
 	case "the start":
 		b.moveVersion(1, -time.Minute, time.Hour)
 	case "a failover":
 		failOver()
 	case "another list":
-		version, _, _ = b.Redis.CurrentVersion(b.t.Context(), b.spec.ActivityID)
+		version = current
 		list = "a:12 b:22"
 		want = "a:12 b:22:PAUSED"
 	}
@@ -111,7 +126,7 @@ func (b bench) rerun(meanwhile string, writes int, failOver func()) {
 	_, lost := errors.AsType[*sales.ConfigMissingError](err)
 
 	switch {
-	case meanwhile == "the start" && writes == 0: // nothing had stopped the old version
+	case calledOff, meanwhile == "the start" && writes == 0: // nothing keeps the old version stopped
 		b.wantRefused(err, "has started")
 		want = "a:10 b:20:PAUSED c:30"
 	case meanwhile == "a failover" && lost: // the new version was current, and waits for its rebuild

@@ -181,12 +181,18 @@ func (m *Manager) checkReplaceable(ctx context.Context, plan *replacement, a act
 		return refuse(texts.Say("replace.unfinished", "activity", a.id, "old", plan.old))
 	case slices.ContainsFunc(old, func(b stores.LiveBucket) bool { return b.Successor != 0 }):
 		return pgstore.ErrRolling
+	case a.wasRolledInto(plan.old):
+		return refuse(texts.Say("replace.rolled", "activity", a.id, "old", plan.old), a.wayAfterStart())
 	case startsSoon(old) && !stopped:
 		plan.tooLate = true
 		return refuse(texts.Say("replace.started", "activity", a.id, "old", plan.old), a.wayAfterStart())
 	default:
 		return m.proveUnsold(ctx, plan, old)
 	}
+}
+
+func (a activity) wasRolledInto(version int64) bool {
+	return slices.ContainsFunc(a.buckets, func(b stores.LiveBucket) bool { return b.Moved && b.Successor == version })
 }
 
 func (a activity) wayAfterStart() texts.Text {
@@ -292,7 +298,7 @@ func changesOf(old []Offer, quotas map[string]int64, next []Offer) (changes []te
 		before[o.SKUID] = o
 	}
 
-	var added, resized, moved, paused []string
+	var added, resized, moved, reshaped, paused []string
 	for _, o := range next {
 		was, stays := before[o.SKUID]
 		delete(before, o.SKUID)
@@ -303,8 +309,11 @@ func changesOf(old []Offer, quotas map[string]int64, next []Offer) (changes []te
 		if stays && quotas[o.SKUID] != o.Total {
 			resized = append(resized, fmt.Sprintf("%s (%d → %d)", o.SKUID, quotas[o.SKUID], o.Total))
 		}
-		if stays && (!was.StartsAt.Equal(o.StartsAt) || !was.EndsAt.Equal(o.EndsAt)) {
+		if stays && (Rescheduled{Before: was.Version, After: o.Version}).Moves() {
 			moved = append(moved, o.SKUID)
+		}
+		if stays && shapeOf(was) != shapeOf(o) {
+			reshaped = append(reshaped, o.SKUID)
 		}
 		if o.After == stores.Paused {
 			paused = append(paused, o.SKUID)
@@ -321,9 +330,15 @@ func changesOf(old []Offer, quotas map[string]int64, next []Offer) (changes []te
 	note("replace.removed", removed)
 	note("replace.resized", resized)
 	note("replace.moved", moved)
+	note("replace.reshaped", reshaped)
 	note("replace.paused", paused)
 
 	return changes
+}
+
+// shapeOf is a version's number of buckets, and its retention.
+func shapeOf(o Offer) [2]int64 {
+	return [2]int64{o.Buckets, o.RetentionUntil.Sub(o.EndsAt).Milliseconds()}
 }
 
 // inheritance is the buckets of a new version that get each pause and hold. The keys have no times.

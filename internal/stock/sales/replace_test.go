@@ -227,6 +227,10 @@ func TestACampaignIsReplacedUntilItStarts(t *testing.T) {
 	}
 
 	b.moveVersion(3, time.Hour, 2*time.Hour)
+	saletest.Exec(t, b.owner, `UPDATE seckill.scope_allocation SET successor = 3, moved_at = now() WHERE activity_version = 2`)
+	_, err = replace(3, "a:12", "+200h")
+	b.wantRefused(err, "a roll has made")
+
 	saletest.Exec(t, b.owner, `UPDATE seckill.scope SET imported = true WHERE activity_version = 3`)
 	_, err = replace(3, "a:12", "+200h")
 	b.wantRefused(err, "imported")

@@ -3,18 +3,21 @@ package pgstore
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
 // ClaimForm reports whether the caller is the first to get a form of the console, on any instance. Otherwise it returns
-// the first one's answer, which is nil until there is one. It forgets the forms that were sent over an hour ago.
-func (s *Store) ClaimForm(ctx context.Context, form string) (first bool, answer []byte, _ error) {
+// the first one's answer, which is nil until there is one. It forgets the forms that were sent over an hour ago,
+// and takes over a claim that has had no answer for longer than limit.
+func (s *Store) ClaimForm(ctx context.Context, form string, limit time.Duration) (first bool, answer []byte, _ error) {
 	const action = "look for an earlier click on the form"
 
 	claimed, err := s.pool.Exec(ctx, `
 		WITH forgotten AS (DELETE FROM seckill.form_answer WHERE sent_at < clock_timestamp() - interval '1 hour' AND form <> $1)
-		INSERT INTO seckill.form_answer (form) VALUES ($1) ON CONFLICT DO NOTHING`, form)
+		INSERT INTO seckill.form_answer AS f (form) VALUES ($1)
+		ON CONFLICT (form) DO UPDATE SET sent_at = clock_timestamp() WHERE f.answer IS NULL AND f.sent_at < clock_timestamp() - $2::interval`, form, limit)
 	if err != nil || claimed.RowsAffected() == 1 {
 		return err == nil, nil, failed(action, err)
 	}

@@ -150,7 +150,7 @@ var free = []string{
 	"BeginRoll", "CallOffRolls", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessors", "Reschedule", "RegisterVersion", "SKUs",
 	"Scope", "Scopes", "SetScopeState", "UnholdScopes", "Versions", "FollowOwner", "ImportVersion", "ImportedVersions", "RecentlyOrdered", "Standings", "WithOrders",
 	"AnnounceRollPause", "PausesWithAnnounced", "PurchaseLimits", "FindCoveredInactiveOrders", "RunningDatabase",
-	"EverPausedAsActivity", "PauseScopes", "RollRunning", "NoteRollProgress",
+	"EverPaused", "HasClaims", "LockCampaign", "Misspellings", "TimesBefore", "TypedTimes", "PauseScopes", "RollRunning", "NoteRollProgress",
 
 	// The same, for many versions at once and without past sales.
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
@@ -174,7 +174,7 @@ var free = []string{
 	"SalesSpan", "RebuiltActivities", "UnorderedClaimsOfUser",
 
 	// Sessions of the console.
-	"EndSession", "SessionEnded", "SessionSecret",
+	"EndSession", "SessionEnded", "SessionSecret", "ClaimForm", "AnswerForm", "ReleaseForm",
 	// The sale reports.
 	"SaleReports.Due", "SaleReports.NoteCheckedAt", "SaleReports.NoteOutdated", "SaleReports.OrderMarks", "SaleReports.StockOfSKUs", "StockOfScopes", "SaleReports.StoredOrders", "Samples.DeleteAccounted", "SaleReports.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersions",
 	"ReturnedAt", "SaleReports.Save", "SaleReports.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",

@@ -138,10 +138,10 @@ func coversActivity(paused []reservation.Scope, open map[reservation.VersionID]i
 	return len(paused) == open[activityVersion(paused[0])] && paused[0].SKUID != paused[len(paused)-1].SKUID
 }
 
-// EverPausedAsActivity reports whether a pause of the whole activity has ever covered one of the scopes.
-func (s Registry) EverPausedAsActivity(ctx context.Context, scopes []reservation.Scope) (ever bool, err error) {
+// EverPaused reports whether a pause of that origin has ever covered one of the scopes.
+func (s Registry) EverPaused(ctx context.Context, scopes []reservation.Scope, origin PauseOrigin) (ever bool, err error) {
 	err = s.pool.QueryRow(ctx, `
 		SELECT count(*) > 0 FROM seckill.audit_log WHERE action = 'scope_state' AND scope = ANY ($1) AND detail ->> 'origin' = $2`,
-		splitScopes(scopes).tags, PauseOfActivity).Scan(&ever)
+		splitScopes(scopes).tags, origin).Scan(&ever)
 	return ever, failed("read who has paused a sale", err)
 }

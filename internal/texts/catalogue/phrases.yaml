@@ -1897,6 +1897,18 @@ replace.way_running:
 replace.sold_meanwhile:
   en: 'Redis lost the pause of the replaced version, and buyers have reserved in it. They keep their units, which the new version does not know of. Compare `reconciler scope show --activity {activity} --version {old}`, and withdraw as many from the new version.'
   zh: 'Redis 丢失了被替换版本的暂停，已有用户在其中预占。这些用户会保留其库存，而新版本并未扣除这部分。请查看 `reconciler scope show --activity {activity} --version {old}`，并从新版本撤回相同的件数。'
+replace.interrupted:
+  en: 'Its replacement is unfinished. Repeat it with the same list: `reconciler scope replace --activity {activity} --version {old} --file FILE --starts START --ends END`. Resuming the sale instead calls it off, and sells the old list.'
+  zh: '活动清单的替换尚未完成。请用相同的清单重新执行：`reconciler scope replace --activity {activity} --version {old} --file FILE --starts START --ends END`。如果改为恢复秒杀，替换将被取消，并按旧清单售卖。'
+replace.discarded:
+  en: 'Version {begun}, which a replacement had begun, is now closed. A stock view with one row per SKU shows that row under it, so the stock of version {current} is not compared until the activity has a higher version. Replace the campaign before its start, or run `reconciler scope roll --activity {activity}`.'
+  zh: '替换时已开始创建的版本 {begun} 现已关闭。如果库存视图中每个 SKU 只有一条记录，该记录会显示在这个版本下，因此在活动有更高版本之前，版本 {current} 的库存不会被核对。请在开始前替换活动清单，或执行 `reconciler scope roll --activity {activity}`。'
+replace.rolled:
+  en: 'Nothing was changed: a roll has made version {old} of activity {activity}, so its units belong to a sale that has begun.'
+  zh: '未作任何修改：活动 {activity} 的版本 {old} 由版本切换产生，其库存属于已经开始的秒杀。'
+replace.reshaped:
+  en: 'SKUs with other buckets or another retention ({n}): {skus}'
+  zh: '库存桶数或保留期有变的 SKU（{n} 个）：{skus}'
 replace.added:
   en: 'SKUs added ({n}): {skus}'
   zh: '新增 SKU（{n} 个）：{skus}'
