@@ -142,7 +142,7 @@ var free = []string{
 	"Close", "Concurrency", "Database", "Guarded", "MayChange", "Ping", "Pool", "Server", "ServerTime", "SpareConcurrency", "UserHashKey", "LackedPermissions",
 
 	// Checks of the fence, clocks and orders.
-	"DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
+	"ColumnsInAnUnsetZone", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
 	"LiftChanged", "HasVersionlessClaims", "AfterVersionlessClaims", "OrderPage", "OrderRows", "OrderRowsOfAll", "OrdersWithoutReservation", "Records",
 	"AnswersIn", "CountAnswers", "DifferenceOfAllRounds",
 
@@ -171,7 +171,7 @@ var free = []string{
 	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "Samples.NoteRound", "Purge.ClaimsLastKept",
 
 	// Reads for the charts, and for buyers whom Redis has lost.
-	"SalesSpan", "RebuiltActivities", "UnorderedClaimsOfUser",
+	"SalesSpan", "RebuiltActivities", "UnorderedClaimsOfUser", "SaleReports.RebuiltVersions", "UnansweredReleases",
 
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret", "ClaimForm", "AnswerForm", "ReleaseForm",
