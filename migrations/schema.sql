@@ -944,6 +944,7 @@ DECLARE
     began     CONSTANT timestamptz := clock_timestamp();
     lock_wait CONSTANT interval := lock_wait_ms * interval '1 ms';
     shops     CONSTANT interval := current_setting('lock_timeout');
+    returned  timestamptz;
     setting   text; -- an assignment costs less than PERFORM
     result    text;
 BEGIN
@@ -956,8 +957,13 @@ BEGIN
     -- Deferred constraints wait while the stock row is held, so they get a second at most.
     IF lock_wait > '1 s' AND shops NOT BETWEEN '1 ms' AND '1 s' THEN
         setting := set_config('lock_timeout', '1s', true);
+        returned := clock_timestamp();
     END IF;
     SET CONSTRAINTS ALL IMMEDIATE;
+
+    IF clock_timestamp() - returned >= '1 s' THEN
+        RAISE EXCEPTION 'the deferred triggers have taken a second, so one may have caught the lock timeout' USING ERRCODE = '55P03';
+    END IF;
 
     IF result IN ('ordered', 'refused') AND clock_timestamp() - began >= lock_wait THEN
         RAISE EXCEPTION 'the call has outlasted its lock timeout of % ms, so the consumer repeats it with a longer one', lock_wait_ms

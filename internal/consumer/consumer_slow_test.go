@@ -48,15 +48,20 @@ func TestSlowEveryRouteIsConsumed(t *testing.T) {
 }
 
 // The errors come at the commit, after place_order has returned "ordered". They quote the user id.
+// A held cursor runs at the commit, even after the deferred constraints have been checked.
 func TestSlowAFailedCommitIsLeftToRocketMQ(t *testing.T) {
 	t.Parallel()
 
 	s := openShop(t, stacktest.Shared(t))
 	s.exec(`CREATE TABLE faults (reservation_id text, state text); GRANT SELECT ON faults TO PUBLIC;
+		CREATE FUNCTION raise_state(state text, buyer text) RETURNS void LANGUAGE plpgsql AS $$
+		BEGIN RAISE 'user %', buyer USING ERRCODE = state; END $$;
 		CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$
 		DECLARE state text := (SELECT state FROM faults WHERE reservation_id = NEW.reservation_id);
 		BEGIN
-			IF state IS NOT NULL THEN RAISE 'user %', NEW.user_id USING ERRCODE = state; END IF;
+			IF state IS NOT NULL THEN
+				EXECUTE format('DECLARE failing CURSOR WITH HOLD FOR SELECT raise_state(%L, %L)', state, NEW.user_id);
+			END IF;
 			RETURN NULL;
 		END $$;
 		CREATE CONSTRAINT TRIGGER fail AFTER INSERT ON orders INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION fail()`)

@@ -21,7 +21,9 @@ func TestSlowNoBuyerWaitsForRocketMQsRetries(t *testing.T) {
 
 	for name, play := range map[string]func(*shop){
 		"a locked row":       (*shop).lockOneRow,
-		"a catch-all":        (*shop).catchLockTimeouts,
+		"a catch-all":        func(s *shop) { s.catchLockTimeouts(`PERFORM seckill.refuse('out_of_stock')`) },
+		"a reworded timeout": func(s *shop) { s.catchLockTimeouts(`RAISE 'no order: %', SQLERRM`) },
+		"a deferred catch":   (*shop).catchInADeferredTrigger,
 		"a locked customer":  (*shop).lockACustomer,
 		"a missing value":    (*shop).lackAValue,
 		"colliding numbers":  (*shop).collide,
@@ -55,8 +57,8 @@ func (s *shop) lockOneRow() {
 	saletest.Exec(s.t, clerk, `COMMIT`)
 }
 
-// The function takes any error of its deduction for a lack of stock.
-func (s *shop) catchLockTimeouts() {
+// The function has one handler for every error of its deduction.
+func (s *shop) catchLockTimeouts(handler string) {
 	s.exec(`CREATE SEQUENCE caught; GRANT ALL ON caught TO PUBLIC;
 		ALTER FUNCTION create_order RENAME TO inner_order;
 		CREATE FUNCTION create_order(message jsonb) RETURNS void LANGUAGE plpgsql AS $$
@@ -64,7 +66,7 @@ func (s *shop) catchLockTimeouts() {
 			PERFORM inner_order(message);
 		EXCEPTION WHEN OTHERS THEN
 			PERFORM nextval('caught');
-			PERFORM seckill.refuse('out_of_stock');
+			` + handler + `;
 		END $$`)
 
 	p := s.startReady()
@@ -80,6 +82,33 @@ func (s *shop) catchLockTimeouts() {
 
 	if s.orders() != s.buyers {
 		s.t.Errorf("%d of %d buyers have an order", s.orders(), s.buyers)
+	}
+}
+
+// The trigger skips its step after any error, and that step's row is locked.
+func (s *shop) catchInADeferredTrigger() {
+	s.exec(`CREATE SEQUENCE caught; CREATE TABLE points AS SELECT 0 AS granted; GRANT ALL ON caught, points TO PUBLIC;
+		CREATE FUNCTION grant_point() RETURNS trigger LANGUAGE plpgsql AS $$
+		BEGIN
+			UPDATE points SET granted = granted + 1;
+			RETURN NULL;
+		EXCEPTION WHEN OTHERS THEN
+			IF current_setting('lock_timeout') = '1s' THEN PERFORM nextval('caught'); END IF;
+			RETURN NULL;
+		END $$;
+		CREATE CONSTRAINT TRIGGER grant_point AFTER INSERT ON orders INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION grant_point()`)
+
+	p := s.startReady()
+	clerk := saletest.Connect(s.t, s.adminURL)
+	saletest.Exec(s.t, clerk, `BEGIN; UPDATE points SET granted = granted`)
+
+	s.send(stocked, 1)
+	p.Await("a patient repeat has caught its timeout", func() bool { return saletest.Value[bool](s.t, s.db, `SELECT is_called FROM caught`) })
+	saletest.Exec(s.t, clerk, `COMMIT`)
+	s.awaitAll()
+
+	if granted := saletest.Value[int](s.t, s.db, `SELECT granted FROM points`); granted != 1 {
+		s.t.Errorf("the order has %d points", granted)
 	}
 }
 
@@ -245,6 +274,7 @@ func TestSlowAConsumerThatCannotWorkLeavesItsGroup(t *testing.T) {
 			t.Parallel()
 
 			s := openShop(t, stacktest.Shared(t))
+			s.waitLongForLocks()
 			login := strings.NewReplacer("{login}", fmt.Sprintf("%q", s.parsedLogin().User.Username()))
 			p := s.startReady()
 

@@ -64,6 +64,8 @@ func (o *orders) place(ctx context.Context, body string, lockWait time.Duration)
 	gotSecondChance := false
 
 	for {
+		began := time.Now()
+
 		outcome, err := o.call(context.WithoutCancel(ctx), body, lockWait)
 		if err == nil {
 			return outcome, nil
@@ -76,7 +78,9 @@ func (o *orders) place(ctx context.Context, body string, lockWait time.Duration)
 
 		o.status.countError(err)
 
-		switch {
+		switch took := time.Since(began); {
+		case took >= lockWait && lockWait < statementTimeout && hasState(err, raisedClass, noOutcomeState):
+			return "", overrunError{took} // The function may have caught the timeout. If not, a longer wait shows its error.
 		case ctx.Err() != nil:
 			return "", err
 		case o.isOutage(ctx, err):
@@ -159,7 +163,9 @@ const (
 	lockTimeoutState      = "55P03"
 	statementTimeoutState = "57014"
 	backfillState         = "SK010"
+	noOutcomeState        = "SK101"
 	overrunState          = "SK104"
+	raisedClass           = "P0"
 	// noState stands for an error that did not come from the server.
 	noState = "none"
 )

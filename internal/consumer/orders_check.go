@@ -99,7 +99,7 @@ func (o *orders) checkSetup(ctx context.Context) error {
 	case mayPlace == nil:
 		return fmt.Errorf("%w: seckill.place_order is missing or outdated. Run `reconciler adopt apply`, or after an upgrade `reconciler migrate up`", errSetup)
 	case !*mayPlace:
-		return fmt.Errorf("%w: its login may not call seckill.place_order. Run GRANT seckill_consumer TO %s", errSetup, login)
+		return fmt.Errorf("%w: its login may not call seckill.place_order_within. Run GRANT seckill_consumer TO %s", errSetup, login)
 	case mayCreate == nil:
 		return fmt.Errorf("%w: function %s(jsonb) is missing. Create it as in docs/reference/consumer.md, or correct consumer.function", errSetup, o.function)
 	case !*mayCreate:

@@ -160,7 +160,11 @@ func (s *shop) exec(sql string) {
 }
 
 // waitLongForLocks lets a test keep a message in progress with a lock, and keeps a busy host from causing retries.
-func (s *shop) waitLongForLocks() { s.exec(`ALTER FUNCTION create_order SET lock_timeout = 0`) }
+func (s *shop) waitLongForLocks() {
+	s.exec(`ALTER FUNCTION seckill.place_order_within RENAME TO inner_place_order_within;
+		CREATE FUNCTION seckill.place_order_within(jsonb, text, integer) RETURNS text
+		LANGUAGE sql AS 'SELECT seckill.inner_place_order_within($1, $2, 30000)'`)
+}
 
 func (s *shop) orders() int { return saletest.Value[int](s.t, s.db, `SELECT count(*) FROM orders`) }
 

@@ -139,14 +139,14 @@ func (q *queueConsumer) consume(broker *remoting.Peer) error {
 // findPosition starts at the group's offset, or at 0 without one. Later it goes back to the first record that was stored
 // after the newest delivered one: a broker that has lost its tail in a crash gives those offsets to new messages.
 func (q *queueConsumer) findPosition(broker *remoting.Peer) error {
+	// This fails while the broker behind a proxy is down, so a refusal below is that of the request itself.
+	stored, _, err := broker.ConsumerOffset(q.ctx, q.link.m.cfg.ConsumerGroup, q.key.topic, q.key.queue)
+	if err != nil {
+		return err
+	}
+
 	next := q.position()
-
 	if next < 0 {
-		stored, _, err := broker.ConsumerOffset(q.ctx, q.link.m.cfg.ConsumerGroup, q.key.topic, q.key.queue)
-		if err != nil {
-			return err
-		}
-
 		next = stored
 	}
 
@@ -156,7 +156,7 @@ func (q *queueConsumer) findPosition(broker *remoting.Peer) error {
 		switch {
 		case err == nil:
 			next = min(next, later)
-		case !remoting.IsCode(err, remoting.NotSupported) && !remoting.IsDenied(err): // A managed service need not allow it.
+		case !declines(err): // A managed service need not allow it.
 			return err
 		}
 	}
