@@ -80,7 +80,7 @@ func (g *Gateway) checkWithoutOrder(ctx context.Context, s *search) Found {
 	shown := s.best().found
 	queued := shown.State == StateQueued
 
-	read := &pollRead{askedOnce: !queued, spare: s.best().rank() == rankRefused}
+	read := &pollRead{askedOnce: !queued}
 	for _, p := range s.places {
 		if !queued || p.rank() > rankRefused || p.incomplete {
 			read.ids = append(read.ids, p.id)

@@ -56,6 +56,11 @@ func (h *pollHistory) running() bool { return !h.began.IsZero() }
 
 func (h *pollHistory) outdated() bool { return !h.running() && time.Since(h.ended) > pollMemory }
 
+// stalled reports whether the last batch has failed, or the running one is overdue.
+func (h *pollHistory) stalled() bool {
+	return (h.failed && !h.outdated()) || (h.running() && time.Since(h.began) >= pollWait)
+}
+
 // outlook is for a lookup that can wait so long.
 func (h *pollHistory) outlook(wait time.Duration) pollOutlook {
 	switch {

@@ -18,6 +18,8 @@ const (
 	maxWaitingPolls = 2 * pollIDsPerQuery
 	// maxSparePolls keeps a batch of spare reads short, since the others wait for it.
 	maxSparePolls = 256
+	// maxStalledWaits is how many of the shop's workers may wait for a PostgreSQL that has stalled.
+	maxStalledWaits = 4
 )
 
 var (
@@ -34,6 +36,7 @@ type pollReads struct {
 	mu             sync.Mutex
 	regular, spare []*pollRead
 	serving        bool
+	awaiting       atomic.Int64
 	history        pollHistory
 	budget         spareBudget
 }
@@ -89,8 +92,11 @@ func (p *pollReads) try(ctx context.Context, read *pollRead) bool {
 
 // await is [pollReads.try] for a lookup that has no answer without the read, and so waits for a slow batch too.
 func (p *pollReads) await(ctx context.Context, read *pollRead, wait time.Duration) error {
+	awaiting := p.awaiting.Add(1)
+	defer p.awaiting.Add(-1)
+
 	p.mu.Lock()
-	queued := p.enqueue(ctx, read)
+	queued := (awaiting <= maxStalledWaits || !p.history.stalled()) && p.enqueue(ctx, read)
 	p.mu.Unlock()
 
 	if !queued {

@@ -11,8 +11,9 @@ import (
 
 // polledStore stands in for PostgreSQL, and counts what a steady flow of polls costs both sides.
 type polledStore struct {
-	polls     *pollReads
-	askedOnce bool
+	polls      *pollReads
+	askedOnce  bool
+	mustAnswer bool
 
 	mu       sync.Mutex
 	behavior storeBehavior
@@ -57,7 +58,14 @@ func (s *polledStore) query(_ context.Context, reads []*pollRead) error {
 
 func (s *polledStore) poll(ctx context.Context) {
 	began := time.Now()
-	answered := s.polls.try(ctx, &pollRead{askedOnce: s.askedOnce})
+	read := &pollRead{askedOnce: s.askedOnce}
+
+	var answered bool
+	if s.mustAnswer {
+		answered = s.polls.await(ctx, read, 2*time.Second) == nil
+	} else {
+		answered = s.polls.try(ctx, read)
+	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,6 +134,29 @@ func TestPollsDoNotWaitForAnUnhealthyPostgres(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFewLookupsAwaitASilentPostgres(t *testing.T) {
+	t.Parallel()
+
+	synctest.Test(t, func(t *testing.T) {
+		s := newPolledStore(t)
+		s.mustAnswer = true
+		silent := storeBehavior{2 * time.Second, context.DeadlineExceeded}
+		s.run(t.Context(), silent, time.Second)
+
+		began := time.Now()
+		if got := s.run(t.Context(), silent, 20*time.Second); got.waitedInVain > 5*time.Since(began) {
+			t.Errorf("%+v in %s, want at most five workers held", got, time.Since(began))
+		}
+
+		healthy := storeBehavior{150 * time.Millisecond, nil}
+		s.run(t.Context(), healthy, 3*time.Second)
+
+		if got := s.run(t.Context(), healthy, 5*time.Second); got.answered != got.polls {
+			t.Errorf("%+v, want all answered", got)
+		}
+	})
 }
 
 func TestPollsThatAreAskedOnceWaitOutASlowBatch(t *testing.T) {

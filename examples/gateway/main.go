@@ -1,4 +1,5 @@
 // Command gateway is a complete flash sale gateway. It runs on what `make up` started: see the README.
+// Lookups need SHOP_POSTGRES_URL.
 //
 // POST /buy reserves a unit, and POST /result says what became of it. Both take user, request_id and optionally sku.
 // The optional retry=0 says that a request was never sent before. It is unsafe behind an HTTP client or proxy that repeats requests.

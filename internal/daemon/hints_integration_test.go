@@ -122,7 +122,10 @@ func TestTheHintsResendOnlyAnAbsentMessage(t *testing.T) {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
 
-			s := newSale(t, stacktest.Shared(t), func(c *config.Config) { c.RocketMQ.ConsumerProtocol = protocol })
+			s := newSale(t, stacktest.Shared(t), func(c *config.Config) {
+				c.RocketMQ.ConsumerProtocol = protocol
+				c.Fencer.MaxResends = 1
+			})
 			d := s.open()
 			stored := s.queued(1, time.Second)[0]
 			lost := s.enqueued(time.Second)

@@ -74,7 +74,8 @@ func TestCheckFindsAnOrderThatStaffHaveEdited(t *testing.T) {
 	s.exec(`UPDATE t_order SET user_id = $2 WHERE reservation_id = $1`, neighbour.ID, stranger.UserID)
 	report, _ := s.check(2)
 	s.wantFindings(report, "order_scope_mismatch "+neighbour.ID,
-		"order_scope_mismatch "+sold[0].ID, "order_scope_mismatch "+sold[1].ID, "order_created_without_order "+sold[2].ID)
+		"order_scope_mismatch "+sold[0].ID, "order_scope_mismatch "+sold[1].ID, "order_created_without_order "+sold[2].ID,
+		"order_renumbered "+sold[2].ID)
 }
 
 func TestCheckOnACluster(t *testing.T) {

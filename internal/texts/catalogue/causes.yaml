@@ -168,8 +168,8 @@ pooler_cut_off:
   steps:
     - en: >-
         If the server is down, start it, or fail over and point the pooler at the new primary. Otherwise the pooler's log
-        says why, such as a changed password or a full pool.
-      zh: 如果服务已停止，请启动它，或切换主库并让连接池指向新主库；否则请在连接池的日志中查找原因，例如密码已更改或连接池已满。
+        says why, such as a full pool.
+      zh: 如果服务已停止，请启动它，或切换主库并让连接池指向新主库；否则请在连接池的日志中查找原因，例如连接池已满。
 starting:
   en: it is starting up or shutting down
   zh: 正在启动或停止

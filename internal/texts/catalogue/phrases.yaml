@@ -2152,7 +2152,7 @@ resume.lifts:
   zh: SKU {sku} 将恢复售卖。{why}
 left_out.damaged:
   en: 'Its counters in Redis are damaged, so it sells nothing. Recount it first: run `reconciler reconcile {flags}`, and follow the task that opens.'
-  zh: 它在 Redis 中的计数已损坏，无法售卖。请执行 `reconciler reconcile {flags}`，再批准相应任务提出的重新盘点。
+  zh: 它在 Redis 中的计数已损坏，无法售卖。请先重新盘点：执行 `reconciler reconcile {flags}`，再按随后出现的任务处理。
 left_out.unread:
   en: 'It cannot be read, and may be unchanged. Try again once Redis is reachable: {error}'
   zh: 无法读取，状态可能未改变。请在 Redis 恢复响应后重试：{error}
