@@ -76,6 +76,28 @@ func TestBenchConsumer(t *testing.T) {
 	}
 }
 
+// TestBenchConsumerBehindAProxy reads the same broker directly and through a proxy, in turns.
+func TestBenchConsumerBehindAProxy(t *testing.T) {
+	const minShareOfDirect = 0.8
+
+	s := openShop(t, stacktest.PartlyOwn(t, devstack.Options{Brokers: 1, Proxy: true, RocketMQVersion: "5.5.0"}))
+	rateVia := func(server *devstack.Service) float64 {
+		s.set("ROCKETMQ_NAME_SERVERS=" + server.Addr())
+		return s.ordersPerSecond(func() { s.consumeBacklog(*ordersInTurn).terminate() })
+	}
+
+	var shares []float64
+	for range *rounds {
+		shares = append(shares, rateVia(s.stack.Proxy())/rateVia(s.stack.NameServer()))
+	}
+
+	t.Logf("shares of the direct rate: %.2f", shares)
+
+	if median(shares) < minShareOfDirect {
+		t.Errorf("want a median of at least %v", minShareOfDirect)
+	}
+}
+
 // ordersPerSecond measures from the first order of a turn to its last.
 func (s *shop) ordersPerSecond(turn func()) float64 {
 	s.exec(`VACUUM ANALYZE`)
