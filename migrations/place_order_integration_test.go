@@ -77,10 +77,10 @@ func TestPlaceOrderRecordsTheBucketAndTheReason(t *testing.T) {
 		{``, standard, "ORDER a s 2 3 ann"},
 		{``, `{"reservation_id": %s}`, "ORDER"},
 		{``, strings.Replace(standard, "2", `"second"`, 1), "ORDER ann"},
-		{refuseBuyer, standard, "REJECTED a s 2 3 risk"},
+		{refuseBuyer, standard, "REJECTED a s 2 3 ann risk"},
 		{refuseBuyer, `{"reservation_id": "%s", "sku_id": 7}`, "REJECTED risk"},
-		{refuseBuyer + `EXCEPTION WHEN OTHERS THEN NULL;`, standard, "REJECTED a s 2 3 risk"},
-		{`SET LOCAL plpgsql.check_asserts = off; PERFORM seckill.refuse(NULL);`, standard, "REJECTED a s 2 3 "},
+		{refuseBuyer + `EXCEPTION WHEN OTHERS THEN NULL;`, standard, "REJECTED a s 2 3 ann risk"},
+		{`SET LOCAL plpgsql.check_asserts = off; PERFORM seckill.refuse(NULL);`, standard, "REJECTED a s 2 3 ann "},
 	} {
 		id := strconv.Itoa(i)
 		s.define(t, writeOrder+deductStock+tt.body)
