@@ -86,6 +86,8 @@ type Mender interface {
 
 // Guard says what may be changed now.
 type Guard interface {
+	unitWaits
+
 	// MayMoveStock is an error while nothing may be released in these scopes: the order trigger
 	// is not in place, or PostgreSQL is not the one it was.
 	MayMoveStock(ctx context.Context, scopes []reservation.Scope) error
@@ -103,18 +105,22 @@ type Guard interface {
 	AfterRelease(ctx context.Context, scope reservation.Scope) (concerns func(id string) bool, _ error)
 	// RecreatedOrders returns the reservations whose lost order was recreated by an approved resend.
 	RecreatedOrders(ctx context.Context, v reservation.VersionID) (map[string]bool, error)
-	// NoteOrdersWithoutUnit records the orders for which no unit is left, so that they get the next ones that come free.
-	NoteOrdersWithoutUnit(ctx context.Context, refs []reservation.Ref, actor string) error
-	// NoteLatePayments records that orders which were paid after their unit had been resold have just begun to wait for a unit.
-	NoteLatePayments(ctx context.Context, refs []reservation.Ref, actor string) error
-	// RecentLatePayments lists the recorded orders that are not overdue yet.
-	RecentLatePayments(ctx context.Context) ([]reservation.Ref, error)
 	// CorrectOrderNumbers gives each claim the one number that the view shows
 	// under its reservation. It returns the ids whose claims it changed.
 	CorrectOrderNumbers(ctx context.Context, reservationIDs []string) ([]string, error)
 	// NumbersMostlyDiffer reports whether most of a sample of the version's orders have another number than Redis has.
 	// No repair then overwrites a number, unless [Options.Checks] names order_renumbered.
 	NumbersMostlyDiffer(ctx context.Context, v reservation.VersionID) (bool, error)
+}
+
+// unitWaits is the part of a [Guard] that records which orders wait for a unit.
+type unitWaits interface {
+	// NoteOrdersWithoutUnit records the orders for which no unit is left, so that they get the next ones that come free.
+	NoteOrdersWithoutUnit(ctx context.Context, refs []reservation.Ref, actor string) error
+	// NoteLatePayments records that orders which were paid after their unit had been resold have just begun to wait for a unit.
+	NoteLatePayments(ctx context.Context, refs []reservation.Ref, actor string) error
+	// RecentLatePayments lists the recorded orders that are not overdue yet.
+	RecentLatePayments(ctx context.Context) ([]reservation.Ref, error)
 }
 
 // Mover moves units between the buckets of a version.

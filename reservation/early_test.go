@@ -146,8 +146,8 @@ func TestALongerWaitNeverActsEarlier(t *testing.T) {
 	const sentMS = 1_000_000
 
 	waits := []time.Duration{time.Nanosecond, time.Millisecond, 2 * time.Millisecond}
-	for _, seconds := range []time.Duration{1, 2, 9, 10, 11, 29, 30, 31, 149, 150, 151, 3600} {
-		waits = append(waits, seconds*time.Second)
+	for _, seconds := range []int{1, 2, 9, 10, 11, 29, 30, 31, 149, 150, 151, 3600} {
+		waits = append(waits, time.Duration(seconds)*time.Second)
 	}
 
 	// actsAfter is the time from the last send until the feed acts.

@@ -39,7 +39,8 @@ func everyDecision(f func(reservation.Input, reservation.Action)) {
 		{State: reservation.MessageRetrying},
 		{State: reservation.MessageDead, SinceMS: now},
 		{State: reservation.MessageDead, SinceMS: 1},
-		reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: "broker_unreachable"}, reservation.MessageEvidence{State: reservation.MessageUnknown, Cause: "something_new"},
+		{State: reservation.MessageUnknown, Cause: "broker_unreachable"},
+		{State: reservation.MessageUnknown, Cause: "something_new"},
 	}
 	manual := reservation.DefaultPolicy()
 	manual.Confirm, manual.Unsent, manual.LostMessage = reservation.ConfirmManual, reservation.UnsentRelease, reservation.LostMessageRelease

@@ -148,8 +148,8 @@ func (i *Inspector) byRelevance(ctx context.Context, homes map[string][]candidat
 	if len(unordered) > 0 {
 		for k, reply := range i.Stores.Redis.Members(ctx, unordered) {
 			id := unordered[k].ID
-			times[id] = time.UnixMilli(reply.Member.Reservation.ReservedAtMS)
-			if !reply.Member.Reservation.Status.Terminal() { // also an unreadable one, whose explanation says so
+			times[id] = time.UnixMilli(reply.Reservation.ReservedAtMS)
+			if !reply.Reservation.Status.Terminal() { // also an unreadable one, whose explanation says so
 				undecided[id] = 1
 			}
 		}

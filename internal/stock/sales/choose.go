@@ -198,10 +198,8 @@ func (c Chosen) Scopes() (scopes []reservation.Scope) {
 // the zero value for a bucket that is to be changed.
 func whyLeftOut(b stores.LiveBucket, target lua.State) LeftOut {
 	switch state := b.Redis.State; {
-	case preventsChange(b.Redis, target) && state != stateLost:
-		return LeftOut{Why: texts.Say("left_out.damaged", "flags", texts.BucketFlags(b.Scope)), Failed: true}
 	case preventsChange(b.Redis, target):
-		return cmp.Or(unreachable(b), LeftOut{Why: texts.Say("left_out.unread", "error", b.Redis.Err), Failed: true})
+		return whyUnreadable(b)
 	case state == "" && b.ConfirmedAt.IsZero(), state == lua.StatePrepared && target != lua.StateClosed:
 		return LeftOut{Why: texts.Say("left_out.unopened")}
 	case target == lua.StateClosed:
@@ -216,6 +214,15 @@ func whyLeftOut(b stores.LiveBucket, target lua.State) LeftOut {
 	}
 
 	return LeftOut{}
+}
+
+// whyUnreadable tells a bucket with damaged contents from one whose state could not be read at all.
+func whyUnreadable(b stores.LiveBucket) LeftOut {
+	if b.Redis.State != stateLost {
+		return LeftOut{Why: texts.Say("left_out.damaged", "flags", texts.BucketFlags(b.Scope)), Failed: true}
+	}
+
+	return cmp.Or(unreachable(b), LeftOut{Why: texts.Say("left_out.unread", "error", b.Redis.Err), Failed: true})
 }
 
 // Lost keeps only the buckets that Redis has lost, and that are not abandoned yet.
