@@ -589,7 +589,7 @@ earlier_reservations:
   zh: 更早的预占
 encoding_gbk:
   en: UTF-8 or GBK (Excel on Chinese Windows)
-  zh: UTF-8 或 GBK（中文版 Excel）
+  zh: UTF-8 或国标码（中文版表格软件所用）
 ended_sales:
   en: '{n} sales have ended or are not current, with no problems'
   zh: '{n} 场秒杀已结束或非当前版本，均无异常'
@@ -2057,7 +2057,7 @@ wrong_buckets:
   zh: 请填写不小于 1 的整数，且每个桶至少 10 件。
 wrong_encoding:
   en: If Excel on Chinese Windows saved the file, select GBK and choose the file again.
-  zh: 如果文件是用中文版 Windows 上的 Excel 保存的，请选择 GBK，然后重新选择文件。
+  zh: 如果文件是用中文版表格软件保存的，请选择“国标码”，然后重新选择文件。
 wrong_ends:
   en: 'Pick or enter a date and time after the start: `2026-11-11 22:00`.'
   zh: 请选择或填写晚于开始时间的日期和时刻：`2026-11-11 22:00`。

@@ -1279,8 +1279,8 @@ order_created_without_order:
   means:
     en: >-
       Redis reported the order as created, and the buyer may have paid. The order may have been lost in a PostgreSQL
-      failover or restore. Until you decide, the buyer's lookups answer QUEUED.
-    zh: Redis 已告知用户下单成功，用户可能已经付款。订单可能在 PostgreSQL 切换或恢复时丢失了。在你做出决定之前，用户查询到的结果是 QUEUED。
+      failover or restore. Until you decide, the buyer's lookups answer `QUEUED`.
+    zh: Redis 已告知用户下单成功，用户可能已经付款。订单可能在 PostgreSQL 切换或恢复时丢失了。在你做出决定之前，用户查询到的结果是 `QUEUED`。
   steps:
     - en: >-
         Check the payment records. If the orders are in a backup, restore them, and the task closes automatically.
