@@ -139,6 +139,30 @@ func TestRecordsOfOrdersThatContradictEachOther(t *testing.T) {
 	}
 }
 
+func TestRecordsListDuplicateOrdersOldestFirst(t *testing.T) {
+	t.Parallel()
+
+	db := newDatabase(t)
+	exec(t, connect(t, db.url), `CREATE TABLE shop.raw (LIKE seckill.order_evidence);
+		CREATE OR REPLACE VIEW seckill.order_evidence AS TABLE shop.raw;
+		INSERT INTO shop.raw (reservation_id, order_id, created_at) VALUES
+			('r', 'o2', '2026-01-02'), ('r', 'o3', '2026-01-01'), ('r', 'o1', '2026-01-02')`)
+
+	records, err := db.store.Records(t.Context(), []string{"r"})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var numbers []string
+	for _, o := range records["r"].Orders {
+		numbers = append(numbers, o.OrderID)
+	}
+
+	if got, want := strings.Join(numbers, " "), "o3 o1 o2"; got != want {
+		t.Errorf("the orders are %s, want %s", got, want)
+	}
+}
+
 // The order table is never scanned whole, with a custom plan or a generic one.
 func TestRecordsUseTheIndexOfAGroupedView(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,7 @@
 package claims
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -153,8 +154,14 @@ func (l *recordLine) addTo(record reservation.Record) reservation.Record {
 			Version: number(l.version), Bucket: number(l.bucket), UserID: l.user.String,
 			Active: l.active.Bool, StatusKnown: l.active.Valid, CreatedAt: l.createdAt.Time.UTC(),
 		})
+		slices.SortFunc(record.Orders, oldestFirst)
 	}
 	return record
+}
+
+// oldestFirst sorts the orders of one reservation, because the sequence of the rows depends on the query's plan.
+func oldestFirst(a, b reservation.Order) int {
+	return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), cmp.Compare(a.OrderID, b.OrderID))
 }
 
 // mergeLine adds one line to the orders of a reservation. An order is active
