@@ -353,8 +353,11 @@ func judgeNumber(v view) []contradiction {
 		return nil
 	}
 
+	// A number that was removed with its lost order is replaced like any other, and does not wait for a deep run.
+	neverNumbered := v.state.Reservation.OrderID == "" && v.state.Reservation.LostOrderID == ""
+
 	cause := "renumbered"
-	if v.state.Reservation.OrderID == "" && !v.claimHasOldNumber() {
+	if neverNumbered && !v.claimHasOldNumber() {
 		cause = causeUnnumbered
 	}
 
