@@ -291,8 +291,15 @@ func (f *gatewayFleet) report() {
 
 	rate := f.perSecond
 	for _, g := range f.instances {
-		g.report.Latest = gatewayreport.Counts{Purchases: scaled(rate.Purchases), Lookups: scaled(rate.Lookups), Pages: seconds * rate.Pages, Refused: scaled(rate.Refused)}
-		_ = g.writer.Write(f.t.Context(), f.redis, g.report) // some histories break Redis
+		calls := gatewayreport.Counts{Purchases: scaled(rate.Purchases), Lookups: scaled(rate.Lookups), Pages: seconds * rate.Pages, Refused: scaled(rate.Refused)}
+
+		// An empty history stamps the report as an instance does. Only the latest calls are staged.
+		report := g.report
+		new(gatewayreport.History).Update(&report, time.Now(), calls)
+		report.Latest = calls
+		report.Minutes = nil
+
+		_ = g.writer.Write(f.t.Context(), f.redis, report) // some histories break Redis
 	}
 }
 
@@ -302,7 +309,10 @@ func (f *gatewayFleet) start(name string, settings config.Gateway) {
 
 	f.instances[name] = &stagedGateway{
 		writer: redisstore.NewReportWriter(""),
-		report: gatewayreport.Report{Name: name, Keys: keys, Messages: gatewayreport.MessagesOf(f.config.RocketMQ)},
+		report: gatewayreport.Report{
+			Name: name, Keys: keys, Messages: gatewayreport.MessagesOf(f.config.RocketMQ),
+			StartedAt: time.Now().Add(-time.Hour), // or it would count as a process that crashes after its start
+		},
 	}
 }
 
