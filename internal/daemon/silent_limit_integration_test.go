@@ -86,7 +86,7 @@ func TestARecurringHaltAdvisesALimitThatEndsIt(t *testing.T) {
 		}
 	}
 	advice := func() string {
-		for _, problem := range s.daemon.StatusSummary(t.Context()).Todo {
+		for _, problem := range s.daemon.StatusSummary(t.Context()).Chores() {
 			if strings.Contains(problem.Step.EN, "reject_reservation") {
 				return problem.Step.EN
 			}

@@ -69,7 +69,7 @@ func (s *shop) nextStep() string {
 	var steps []string
 	for _, p := range inspect.ReadStatusSummary(s.ctx, inspect.Sources{
 		Postgres: s.Postgres, Redis: s.Redis, Allocator: s.Allocator, Config: s.daemon.Config(), Scopes: scopes, Snapshots: s.Redis.Snapshots(s.ctx, pgstore.ScopesOf(scopes)),
-	}).Todo {
+	}).Chores() {
 		steps = append(steps, p.Step.EN)
 	}
 	return fmt.Sprint(steps)

@@ -39,7 +39,7 @@ func TestReleasedBuyersAreNamedOrCalledUnknown(t *testing.T) {
 		_, userErr := inspector.User(s.ctx, refused.UserID, inspect.In{})
 		_, requestErr := inspector.Request(s.ctx, refused.RequestID, inspect.In{})
 		for _, err := range []error{userErr, requestErr} {
-			if !errors.Is(err, pgstore.ErrNotFound) || !strings.Contains(fmt.Sprint(err), "it is unknown who got no order") {
+			if !errors.Is(err, pgstore.ErrNotFound) || !strings.Contains(fmt.Sprint(err), "It is unknown who got no order") {
 				t.Errorf("%s, the buyer whom no record names: %v", when, err)
 			}
 		}
@@ -63,7 +63,7 @@ func TestReleasedBuyersAreNamedOrCalledUnknown(t *testing.T) {
 			}
 			continue
 		}
-		s.wantText(out.String(), "it is unknown who got no order")
+		s.wantText(out.String(), "It is unknown who got no order")
 		if format != "json" { // there, the row itself shows it
 			s.wantText(out.String(), "The buyer of 1 listed reservation is unknown")
 		}
