@@ -2871,7 +2871,7 @@ buyers.omitted:
 buyers.lost:
   en: Redis lost records of {n} activities ({activities}). It is unknown who got no order before that loss, unless a stored sale report or a refusal by seckill.place_order names them.
   one: Redis lost records of activity {activities}. It is unknown who got no order before that loss, unless a stored sale report or a refusal by seckill.place_order names them.
-  zh: Redis 曾丢失 {n} 个活动（{activities}）的记录。此前未成单的用户无法得知，除非已保存的秒杀账单或 `seckill.place_order` 的拒单记录中有记名。
+  zh: Redis 曾丢失 {n} 个活动（{activities}）的记录。此前未成单的用户无法得知，除非已保存的秒杀账单或下单函数的拒单记录中有记名。
 buyers.unnamed:
   en: The buyers of {n} listed reservations are unknown, because no record names them.
   one: The buyer of 1 listed reservation is unknown, because no record names them.
