@@ -21,7 +21,7 @@ var waysOutOfGateways = []wayOut{
 	{
 		kind: taskkind.TaskGatewayUnhealthy, cause: gatewayreport.CauseRestarting, raisedBy: theDaemon, ownRedis: true,
 		stage: func(s *troubledShop) {
-			s.keepReporting("crashing", gatewayreport.Report{StartedAt: time.Now(), SentAt: time.Now()})()
+			s.keepReporting("crashing", gatewayreport.Report{StartedAt: time.Now()})()
 			s.backdateGatewayProblem(gatewayreport.CauseNotReporting)
 		},
 		steps: []step{byHand(func(s *troubledShop) {
@@ -76,7 +76,16 @@ func (s *troubledShop) keepReporting(name string, report gatewayreport.Report) (
 	writer := redisstore.NewReportWriter("")
 	report.Name = name
 
+	if report.StartedAt.IsZero() {
+		report.StartedAt = time.Now().Add(-time.Hour) // long enough to count as running
+	}
+
 	write := func() {
+		report.SentAt = time.Now()
+		if len(report.Latest.Purchases) > 0 {
+			report.ServedAt = report.SentAt
+		}
+
 		if err := writer.Write(context.WithoutCancel(ctx), s.redis, report); err != nil {
 			s.t.Error(err)
 		}
