@@ -90,8 +90,10 @@ func TestSlowAnInterruptedMigrationWaitsForItsCancelRequest(t *testing.T) {
 			t.Parallel()
 			direct := stacktest.Database(t, stacktest.Shared(t))
 			db := connect(t, direct)
-			exec(t, db, `CREATE FUNCTION public.hang() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(600); END $$;
-				CREATE EVENT TRIGGER hang ON ddl_command_start EXECUTE FUNCTION public.hang()`)
+			// A rollback may run no DDL, but it always deletes its step's row.
+			exec(t, db, `CREATE FUNCTION public.hang() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(600); RETURN NULL; END $$;
+				CREATE TRIGGER hang BEFORE DELETE ON seckill.schema_version EXECUTE FUNCTION public.hang();
+				CREATE TRIGGER hang BEFORE DELETE ON seckill.reference_version EXECUTE FUNCTION public.hang()`)
 			addr := db.PgConn().Conn().RemoteAddr().String()
 			proxy, err := faultproxy.Start(addr)
 			if err != nil {
