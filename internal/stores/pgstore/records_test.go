@@ -158,7 +158,8 @@ func TestRecordsListDuplicateOrdersOldestFirst(t *testing.T) {
 		numbers = append(numbers, o.OrderID)
 	}
 
-	if got, want := strings.Join(numbers, " "), "o3 o1 o2"; got != want {
+	const want = "o3 o1 o2"
+	if got := strings.Join(numbers, " "); got != want {
 		t.Errorf("the orders are %s, want %s", got, want)
 	}
 }
