@@ -954,16 +954,22 @@ BEGIN
 
     result := seckill.place_order(message, function_name);
 
-    -- Deferred constraints wait while the stock row is held, so they get a second at most.
+    -- Deferred constraints wait while the stock row is held, so they get a second at most. If they take that long and raise
+    -- nothing, they are slow or have caught the timeout. Only a second run with the call's own limit is right for both.
     IF lock_wait > '1 s' AND shops NOT BETWEEN '1 ms' AND '1 s' THEN
-        setting := set_config('lock_timeout', '1s', true);
-        returned := clock_timestamp();
+        BEGIN
+            setting := set_config('lock_timeout', '1s', true);
+            returned := clock_timestamp();
+            SET CONSTRAINTS ALL IMMEDIATE;
+
+            IF clock_timestamp() - returned >= '1 s' THEN
+                RAISE SQLSTATE 'SK104';
+            END IF;
+        EXCEPTION WHEN SQLSTATE 'SK104' THEN
+            NULL;
+        END;
     END IF;
     SET CONSTRAINTS ALL IMMEDIATE;
-
-    IF clock_timestamp() - returned >= '1 s' THEN
-        RAISE EXCEPTION 'the deferred triggers have taken a second, so one may have caught the lock timeout' USING ERRCODE = '55P03';
-    END IF;
 
     IF result IN ('ordered', 'refused') AND clock_timestamp() - began >= lock_wait THEN
         RAISE EXCEPTION 'the call has outlasted its lock timeout of % ms, so the consumer repeats it with a longer one', lock_wait_ms

@@ -1,6 +1,9 @@
 package consumer
 
-import "time"
+import (
+	"errors"
+	"time"
+)
 
 // callKind decides how long a call waits for a lock, and which share of the connections it competes for.
 type callKind int
@@ -25,6 +28,8 @@ type call struct {
 	body string
 	// overran is how long the message's last call took, if that was undone for it.
 	overran time.Duration
+	// failsItself makes an error of the function count as its own, however long it took.
+	failsItself bool
 
 	lockWait  time.Duration
 	startedAt time.Time
@@ -54,7 +59,7 @@ func (s *scheduler) startRepeat(k *sku, deliveriesWait bool) bool {
 
 	c.hadPatience = c.hadPatience || kind == patientRepeat
 	s.copies.begin(c)
-	s.startCall(call{sku: k, kind: kind, body: c.body, overran: c.overran}, func(err error) { s.finishRepeat(c, kind, err) })
+	s.startCall(call{sku: k, kind: kind, body: c.body, overran: c.overran, failsItself: c.failsItself}, func(err error) { s.finishRepeat(c, kind, err) })
 
 	return true
 }
@@ -82,6 +87,8 @@ func (s *scheduler) finishRepeat(c *messageCopy, kind callKind, err error) {
 		c.sku.blocked = false
 		s.status.reportFailure(c.body, err)
 	}
+
+	c.failsItself = c.failsItself || (kind == patientRepeat && err != nil && !timedOut(err))
 
 	// Such a call has waited for a deferred constraint, and has held the stock row meanwhile.
 	if kind == patientRepeat && hasState(err, lockTimeoutState) {
@@ -148,11 +155,14 @@ func (s *scheduler) lockWaitOf(c call) time.Duration {
 func (s *scheduler) place(c call) (outcome string, err error) {
 	outcome, err = s.orders.place(s.ctx, c.body, c.lockWait)
 
-	took := overrunOf(err)
+	overrun, _ := errors.AsType[overrunError](err)
+	took := overrun.took
 
 	switch {
+	case overrun.raised != nil && c.failsItself:
+		return "", overrun.raised
 	case took > 0 && took < c.lockWait+c.lockWait/10: // It has probably ended with the timeout, so longer waits must not follow from it.
-		return "", overrunError{min(took, maxDoubtfulOverrun)}
+		return "", overrunError{took: min(took, maxDoubtfulOverrun)}
 	case took < slowFactor*c.lockWait || s.ctx.Err() != nil:
 		return outcome, err
 	}

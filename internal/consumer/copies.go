@@ -37,6 +37,7 @@ type messageCopy struct {
 	overran  time.Duration // how long that took, if it was undone for that
 
 	hadPatience bool // a patient repeat has begun
+	failsItself bool // one has ended with an error that no lock explains
 
 	pause            time.Duration
 	dueAt, expiresAt time.Time

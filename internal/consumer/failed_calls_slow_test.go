@@ -24,6 +24,7 @@ func TestSlowNoBuyerWaitsForRocketMQsRetries(t *testing.T) {
 		"a catch-all":        func(s *shop) { s.catchLockTimeouts(`PERFORM seckill.refuse('out_of_stock')`) },
 		"a reworded timeout": func(s *shop) { s.catchLockTimeouts(`RAISE 'no order: %', SQLERRM`) },
 		"a deferred catch":   (*shop).catchInADeferredTrigger,
+		"a slow trigger":     (*shop).deferSlowWork,
 		"a locked customer":  (*shop).lockACustomer,
 		"a missing value":    (*shop).lackAValue,
 		"colliding numbers":  (*shop).collide,
@@ -109,6 +110,25 @@ func (s *shop) catchInADeferredTrigger() {
 
 	if granted := saletest.Value[int](s.t, s.db, `SELECT granted FROM points`); granted != 1 {
 		s.t.Errorf("the order has %d points", granted)
+	}
+}
+
+func (s *shop) deferSlowWork() {
+	s.exec(`CREATE TABLE points AS SELECT 0 AS granted; GRANT ALL ON points TO PUBLIC;
+		CREATE FUNCTION grant_point() RETURNS trigger LANGUAGE plpgsql AS $$
+		BEGIN
+			UPDATE points SET granted = granted + 1;
+			PERFORM pg_sleep(1.2);
+			RETURN NULL;
+		END $$;
+		CREATE CONSTRAINT TRIGGER grant_point AFTER INSERT ON orders INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION grant_point()`)
+
+	s.startReady()
+	s.send(stocked, 2)
+	s.awaitAll()
+
+	if granted := saletest.Value[int](s.t, s.db, `SELECT granted FROM points`); granted != 2 {
+		s.t.Errorf("two orders have %d points", granted)
 	}
 }
 

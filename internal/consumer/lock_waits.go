@@ -22,7 +22,10 @@ const (
 )
 
 // overrunError undoes a call that has outlasted its lock wait, because the shop's function may have caught the timeout.
-type overrunError struct{ took time.Duration }
+type overrunError struct {
+	took   time.Duration
+	raised error // by the function, which may have reworded the timeout; nil if it has returned
+}
 
 func (overrunError) Error() string { return "the call has outlasted its lock timeout" }
 

@@ -73,14 +73,14 @@ func (o *orders) place(ctx context.Context, body string, lockWait time.Duration)
 
 		if hasState(err, overrunState) {
 			took, _ := time.ParseDuration(serverError(err).Detail)
-			return "", overrunError{max(took, lockWait)}
+			return "", overrunError{took: max(took, lockWait)}
 		}
 
 		o.status.countError(err)
 
 		switch took := time.Since(began); {
 		case took >= lockWait && lockWait < statementTimeout && hasState(err, raisedClass, noOutcomeState):
-			return "", overrunError{took} // The function may have caught the timeout. If not, a longer wait shows its error.
+			return "", overrunError{took: took, raised: err}
 		case ctx.Err() != nil:
 			return "", err
 		case o.isOutage(ctx, err):

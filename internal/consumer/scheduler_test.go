@@ -117,6 +117,10 @@ func (s *modelShop) place(_ context.Context, body string, lockWait time.Duration
 	}
 
 	if err := s.function(id); err != nil {
+		if took := time.Since(began); took >= lockWait && lockWait < statementTimeout && hasState(err, raisedClass) {
+			return "", overrunError{took: took, raised: err}
+		}
+
 		return "", err
 	}
 
@@ -150,7 +154,7 @@ func (s *modelShop) place(_ context.Context, body string, lockWait time.Duration
 	}
 
 	if took := time.Since(began); took >= lockWait {
-		return "", overrunError{took}
+		return "", overrunError{took: took}
 	}
 
 	if err := s.commit(id, min(lockWait, time.Second)); err != nil {
@@ -666,6 +670,24 @@ func TestOrdersThatTakeLongAreStillPlaced(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestASlowErrorOfOneBuyerStallsNothingAgain(t *testing.T) {
+	playModel(t, "an error after 300 ms", 8, func(s *modelShop) {
+		s.function = func(string) error {
+			time.Sleep(300 * time.Millisecond)
+			return &pgconn.PgError{Code: "P0001"}
+		}
+		s.send(1, 1)
+		time.Sleep(2 * time.Minute)
+
+		s.scheduler.mu.Lock()
+		defer s.scheduler.mu.Unlock()
+
+		if ago := time.Since(s.scheduler.lockWaits.stalledAt); ago < time.Minute {
+			s.t.Errorf("the error was taken for a lock %s ago", ago)
+		}
+	})
 }
 
 func TestFiveMessagesInARowEndTheReadiness(t *testing.T) {
