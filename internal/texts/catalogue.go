@@ -23,7 +23,7 @@ var (
 	causes  = load[phrase]("causes")
 	names   = load[phrase]("names")
 	labels  = load[string]("labels")
-	phrases = load[phrase]("phrases")
+	phrases = load[phrase](phraseFiles...)
 	words   = load[phrase]("console")
 )
 
@@ -37,19 +37,28 @@ type phrase struct {
 
 func (p phrase) text() Text { return Text{p.EN, p.ZH} }
 
-func load[T any](name string) func() map[string]T {
+// phraseFiles hold the texts of [Say].
+var phraseFiles = []string{"phrases", "phrases_approvals", "phrases_sales"}
+
+// load reads the files as one document, so that an id in two of them is an error.
+func load[T any](names ...string) func() map[string]T {
 	return sync.OnceValue(func() (items map[string]T) {
-		content, err := files.ReadFile("catalogue/" + name + ".yaml")
-		if err == nil {
-			decoder := yaml.NewDecoder(bytes.NewReader(content))
-			decoder.KnownFields(true)
-			err = decoder.Decode(&items)
-		}
-		if err != nil {
-			panic(fmt.Sprintf("catalogue/%s.yaml: %v", name, err)) // embedded, and parsed by the tests
+		decoder := yaml.NewDecoder(bytes.NewReader(read(names...)))
+		decoder.KnownFields(true)
+
+		if err := decoder.Decode(&items); err != nil {
+			panic(fmt.Sprintf("catalogue %v: %v", names, err)) // embedded, and parsed by the tests
 		}
 		return items
 	})
+}
+
+func read(names ...string) (all []byte) {
+	for _, name := range names {
+		content, _ := files.ReadFile("catalogue/" + name + ".yaml") // embedded
+		all = append(all, content...)
+	}
+	return all
 }
 
 // Say returns a text of phrases.yaml. args are pairs of a placeholder's name and its value, which may be a [Text].
@@ -95,11 +104,8 @@ func Uses(word string) bool { return dottedWords()[word] }
 
 var dottedWords = sync.OnceValue(func() map[string]bool {
 	found, dotted := map[string]bool{}, regexp.MustCompile(`[\w-]+(\.[\w-]+)+`)
-	for _, name := range []string{"kinds", "causes", "phrases"} {
-		content, _ := files.ReadFile("catalogue/" + name + ".yaml") // embedded
-		for _, word := range dotted.FindAllString(string(content), -1) {
-			found[word] = true
-		}
+	for _, word := range dotted.FindAllString(string(read(append([]string{"kinds", "causes"}, phraseFiles...)...)), -1) {
+		found[word] = true
 	}
 	return found
 })
