@@ -71,14 +71,11 @@ type Hints struct {
 // NewHints returns hints that know nothing yet.
 func NewHints(d Deps) *Hints { return &Hints{Deps: d, refreshing: make(chan struct{}, 1)} }
 
-// actor is the walk's, with the hints' stores and delay.
 func (h *Hints) actor() actor {
-	a := h.Walk.newActor()
-	a.claims = h.Postgres
-	a.messages = h.Messages
-	a.delay = reservation.Policy.HintDelay
-
-	return a
+	return actor{
+		worker: &h.Walk.Worker, paused: h.Walk.Paused, settler: h.Walk.Settler, sender: h.Walk.Sender,
+		claims: h.Postgres, messages: h.Messages, delay: reservation.Policy.HintDelay,
+	}
 }
 
 // refresh reads the new claims and ids, unless another part has just done so.

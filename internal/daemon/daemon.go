@@ -163,7 +163,7 @@ func (d *Daemon) wireWorkers() {
 	}
 	d.gate = &compensator.FenceGate{Claims: claims, Stock: scopes, Tasks: d.Postgres, Max: compensator.MaxRelease(d.cfg.Fencer.MaxRelease)}
 	d.dispatch = &scanner.Dispatcher{
-		Effects: actor.Effects, Sender: d.Sender, Actor: actor, RefusalsKept: d.policy().EscalateAfter,
+		Effects: d.LogChanges(d.Redis), Sender: d.Sender, Actor: actor, RefusalsKept: d.policy().EscalateAfter,
 	}
 	d.scanner = &scanner.Scanner{Worker: worker(d.cfg.Scanner.Pass), Dispatch: d.dispatch}
 	d.compensator = &compensator.Compensator{Worker: worker(d.cfg.Compensator.Pass), Gate: d.gate, Events: d.Redis}
