@@ -362,12 +362,11 @@ returns:
 
 # How to handle external changes to the shop's stock. See docs/operate/stock.md.
 stock:
-  # What to do when Redis offers more units than the shop has available. off: open an
-  # offers_too_many task. down: withdraw the excess from Redis; requires reconcile.repair:
-  # auto. Adding units always requires an operator. With a stock view that shows free, down
-  # also lets reselling record a shortage of any size.
+  # What to do when Redis offers more units than the shop has free. down: withhold them until
+  # the shop has them again. off: open an offers_too_many task before withholding more than 5
+  # units or 1%. Imported sales, and a reconcile.repair other than auto, imply off.
   # One of: off, down.
-  follow: "off"
+  follow: down
 
 # Compares the stock in Redis with the orders in PostgreSQL.
 reconcile:

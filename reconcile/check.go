@@ -72,7 +72,6 @@ const (
 	CheckRetentionRisk      = "retention_risk"
 	CheckSoldMismatch       = "sold_mismatch"
 	CheckOffersTooMany      = "offers_too_many"
-	CheckOffersTooFew       = "offers_too_few"
 	CheckEnvironment        = "environment"
 
 	CheckMalformedReservation     = "malformed_reservation"
@@ -222,17 +221,10 @@ var quickChecks = []Check{
 	},
 	{
 		ID: CheckOffersTooMany, Level: LevelQuick,
-		Compares: "the units that Redis offers of a version on sale with those that seckill.stock_evidence shows as free, or that late payments of rolled versions have left: Redis offers more",
+		Compares: "the units that Redis offers of a version on sale with those that seckill.stock_evidence shows as free: Redis offers more, or the view has no row for the version",
 		Cost:     "the reads of sold_mismatch",
 		Repair:   RepairManual,
 		needs:    needs{orders: true, sold: true}, compare: tooManyOffered,
-	},
-	{
-		ID: CheckOffersTooFew, Level: LevelQuick,
-		Compares: "the same: the shop has units free that Redis does not offer, or no row for the version",
-		Cost:     "the reads of sold_mismatch",
-		Repair:   RepairManual,
-		needs:    needs{orders: true, sold: true}, compare: tooFewOffered,
 	},
 }
 

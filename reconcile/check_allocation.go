@@ -61,7 +61,7 @@ func (k *skuReading) total(v stockcount.Version) int64 {
 	if books, journalled := k.books[v.Number]; journalled {
 		return books.Version.Total()
 	}
-	return stockcount.Facts(v).Units
+	return v.Units()
 }
 
 func allocation(k *skuReading, v stockcount.Version) (contradiction, bool) {

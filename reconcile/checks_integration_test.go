@@ -19,8 +19,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The counter of sold units may be anywhere between the active orders and all orders.
-// The shop decides whether a cancelled order gives its unit back.
+// The counter of sold units must not be below the active orders.
+// It may include cancelled orders, and sales through other channels.
 func TestSoldCounter(t *testing.T) {
 	s := one(t, 2)
 	all := settled(t, s) // 30 orders
@@ -40,7 +40,7 @@ func TestSoldCounter(t *testing.T) {
 		{28, "", 0},
 		{29, "", 0},
 		{30, "", 0},
-		{33, "3 sold units have no visible order", 3},
+		{33, "", 0},
 	} {
 		s.counter(c.sold)
 		r := s.run(o)
@@ -60,6 +60,34 @@ func TestSoldCounter(t *testing.T) {
 	}
 }
 
+// The daemon withholds up to 10 of 1,000 units by itself, or any number if it follows the shop down.
+func TestAShortageNeedsATaskOnlyIfTheDaemonMayNotWithholdIt(t *testing.T) {
+	s := one(t, 1)
+	settled(t, s)
+
+	for _, c := range []struct {
+		lacking                      int
+		followsDown, imported, tasks bool
+	}{
+		{lacking: -1},
+		{lacking: 11, followsDown: true},
+		{lacking: 11, tasks: true},
+		{lacking: 11, followsDown: true, imported: true, tasks: true},
+	} {
+		s.shopTotal(initial - c.lacking)
+		s.exec(`UPDATE seckill.scope SET imported = $1`, c.imported)
+
+		o := s.options()
+		o.Checks = []string{reconcile.CheckOffersTooMany}
+		o.FollowsDown = c.followsDown
+		r := s.run(o)
+
+		if (len(r.Findings) == 1) != (c.lacking > 0) || (len(r.Tasks(nil)) == 1) != c.tasks {
+			t.Errorf("%+v: the findings are %+v, and the tasks %+v", c, r.Findings, r.Tasks(nil))
+		}
+	}
+}
+
 // An adopter's counter is read through the adopter's view. If the view cannot be read, the run is incomplete.
 func TestSoldCounterOfAnAdopter(t *testing.T) {
 	s := one(t, 1)
@@ -70,14 +98,14 @@ func TestSoldCounterOfAnAdopter(t *testing.T) {
 		t.Errorf("no view: %s %v %+v", r.Verdict, r.NotMade, r.Incomplete)
 	}
 	s.exec(`CREATE TABLE public.goods (activity text, article text, warehouse int, pieces int, gone int)`)
-	s.exec(`INSERT INTO public.goods VALUES ($1, 'sku', 1, 600, 10), ($1, 'sku', 2, 400, 21)`, s.scopes[0].ActivityID)
+	s.exec(`INSERT INTO public.goods VALUES ($1, 'sku', 1, 600, 10), ($1, 'sku', 2, 400, 19)`, s.scopes[0].ActivityID)
 	s.exec(`CREATE VIEW seckill.stock_evidence AS SELECT activity AS activity_id, article AS sku_id, 1::bigint AS activity_version,
 		pieces AS total, gone AS sold FROM public.goods`)
 	s.want(s.run(o), "incomplete", "postgres 0", "b0 ?")
 	s.exec(`GRANT SELECT ON seckill.stock_evidence TO seckill_daemon`)
 	r := s.run(o)
 	s.want(r, "drift", "sold_mismatch 0", "b0 +0")
-	s.exec(`UPDATE public.goods SET gone = gone - 1 WHERE warehouse = 2`)
+	s.exec(`UPDATE public.goods SET gone = gone + 1 WHERE warehouse = 2`)
 	s.want(s.run(o), "consistent", "b0 +0")
 }
 

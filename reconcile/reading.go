@@ -15,9 +15,9 @@ import (
 type skuReading struct {
 	*stockcount.SKUReading
 
-	returns, repairs bool // returns are on; the run may repair
-	follows          bool // its repairs may withdraw units
-	selects          func(reservation.Scope) bool
+	followsDown bool // see [Options]
+	withholds   bool // the run's repairs may withhold units
+	selects     func(reservation.Scope) bool
 
 	wantsUnregistered bool                // this round searches for unregistered versions
 	versionsRead      bool                // Redis was searched for unregistered versions

@@ -19,9 +19,7 @@ func (v view) paidLate() bool {
 // between leaves a difference that no member explains. noted holds the findings from before the repairs.
 func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation, noted map[findingKey]stockcount.MemberQuery) *Report {
 	report := last.report
-	last.excuseRepaidOrders()
-	r.excuseBeyondQuota(ctx, last)
-	r.excuseReplacedRounds(ctx, last)
+	r.excuseCovered(ctx, last)
 	if cancelled(ctx) || !report.Drift() {
 		return report
 	}

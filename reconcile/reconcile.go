@@ -63,6 +63,8 @@ type Options struct {
 	StuckAfter time.Duration
 	// Returns says that the units of cancelled orders are sold again. Otherwise such an order has no repair.
 	Returns bool
+	// FollowsDown says that the daemon withholds a shortage of any size without an operator.
+	FollowsDown bool
 	// RestEnded lets runs with a deadline compare a sale only once an hour if it ended over an hour ago, was
 	// consistent, and shows the same numbers in Redis since. The report counts its scopes as resting.
 	RestEnded bool

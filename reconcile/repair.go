@@ -28,9 +28,6 @@ type RepairOptions struct {
 	Returner Returner
 	// Follower repairs offers_too_many. nil leaves that to an operator.
 	Follower Follower
-	// OnlyEditsFollowed limits the Follower to the units that need no approval: those of the booked difference, and of
-	// orders that staff have moved to a version.
-	OnlyEditsFollowed bool
 	// UnlimitedRestores exempts from Max the repairs that restore what Redis has lost. While they wait, Redis sells
 	// what it must not.
 	UnlimitedRestores bool
@@ -303,10 +300,9 @@ func (p *repairer) merge(after *Report) *Report {
 	var kept []Finding // appended last, since appending invalidates the pointers above
 	for _, f := range p.report.Findings {
 		now, still := stands[keyOf(f)]
-		if still && f.unasked { // no later repair would do better, so an operator is asked
-			now.Severity = SeverityError
-		}
 		switch {
+		case still && f.unasked:
+			now.takeWithholding(f.Repair)
 		case still && f.Repair.State == RepairStateDone:
 			now.Repair = f.Repair
 			now.failed(f.Repair.Detail + ", but the finding is back")

@@ -60,7 +60,6 @@ type Report struct {
 	unfiltered bool           // it covered all scopes
 	members    map[Scope]bool // scopes whose members were compared
 	closed     map[Scope]bool // scopes whose version takes no reservations any more
-	repaid     map[Scope]bool // sold-out scopes of rolled versions whose SKU has a unit for each order
 	exact      map[Scope]bool // scopes whose deviation is known to the unit
 
 	unconfirmed map[Scope]bool // scopes whose difference a second count did not confirm: no task opens or ends for it
@@ -144,8 +143,6 @@ type Finding struct {
 	cause   string // tells findings of one check apart, for [Report.Tasks]
 	noTask  bool   // its task comes from the job `returns`, another finding, or a run that includes the version on sale
 	unasked bool   // a repair withholds its units without anybody's approval
-
-	covered *coveredExcess // of an oversale
 
 	inProgress bool // it is due to a late payment that is not overdue, or that a later version covers
 
@@ -259,7 +256,7 @@ func newReport(checks []Check, startedAt time.Time) *Report {
 	r := &Report{
 		Schema: SchemaVersion, RunID: NewRunID(), Mode: ModeQuick, StartedAt: startedAt.UTC(),
 		Scopes: []ScopeReport{}, Findings: []Finding{}, Incomplete: []Incomplete{}, Summary: map[string]int{},
-		members: map[Scope]bool{}, closed: map[Scope]bool{}, repaid: map[Scope]bool{}, exact: map[Scope]bool{},
+		members: map[Scope]bool{}, closed: map[Scope]bool{}, exact: map[Scope]bool{},
 		unregistered: map[skuName]int64{}, versionless: map[skuName]bool{},
 	}
 	for _, c := range checks {

@@ -16,7 +16,6 @@ func (r *run) result() *Report {
 		}
 		r.addUnplaced(reading)
 		r.report.closed[jsonScope(s)], r.report.exact[jsonScope(s)] = reading.Closed(), reading.Counted && reading.Lo == reading.Hi
-		r.report.repaid[jsonScope(s)] = reading.Covered && reading.Stock != nil && reading.Stock.Available == 0
 		switch {
 		case reading.Asked && reading.Abandoned:
 			r.report.Accepted = append(r.report.Accepted, abandoned(s))

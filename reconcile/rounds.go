@@ -107,11 +107,7 @@ func (r *run) oneRound(ctx context.Context) error {
 		readings = r.withoutResting(ctx, readings)
 		r.inTurn(readings)
 	}
-	if err := r.readAll(ctx, readings); err != nil {
-		return err
-	}
-	r.clearContradictedLayouts(ctx, readings)
-	return nil
+	return r.readAll(ctx, readings)
 }
 
 func (r *run) readAll(ctx context.Context, readings []*skuReading) error {
@@ -151,8 +147,9 @@ func (r *run) wantsUnregistered(sku stockcount.SKU) bool {
 func (r *run) prepare(skus []stockcount.SKU) (readings []*skuReading, asked int) {
 	live := map[reservation.Scope]bool{}
 	for _, sku := range skus {
-		k := &skuReading{SKUReading: stockcount.NewReading(sku), wantsUnregistered: r.wantsUnregistered(sku), returns: r.options.Returns, repairs: r.options.Repair != nil}
-		k.follows, k.selects = k.repairs && r.options.Repair.Follower != nil, r.options.selects
+		k := &skuReading{SKUReading: stockcount.NewReading(sku), wantsUnregistered: r.wantsUnregistered(sku), selects: r.options.selects}
+		k.followsDown = r.options.FollowsDown
+		k.withholds = r.options.Repair != nil && r.options.Repair.Follower != nil
 		if r.round == 1 && !r.walksAll() { // a finding takes a second round, and so rests on all orders
 			k.SkipPastOrders()
 		}
@@ -284,14 +281,13 @@ func (r *run) planNextRound() bool {
 	return len(r.retry)+len(r.retrySKU) > 0
 }
 
-// retryOthers picks the other scopes that a check adds up: the buckets of the version, or also those of the SKU's other versions.
+// retryOthers picks the other scopes that a check adds up: the buckets of the version.
 func (r *run) retryOthers(key checkIn) {
-	if !slices.Contains([]string{CheckOversold, CheckOffersTooMany, CheckOffersTooFew}, key.check) {
+	if key.check != CheckOversold && key.check != CheckOffersTooMany {
 		return
 	}
-	joined := key.check == CheckOversold
 	for s := range r.latest {
-		if s.ActivityID == key.scope.ActivityID && s.SKUID == key.scope.SKUID && (s.Version == key.scope.Version || joined) {
+		if s.VersionID() == key.scope.VersionID() {
 			r.retry[s] = true
 		}
 	}
@@ -345,10 +341,10 @@ const mostRechecked = 20_000
 func (r *run) suspected(ctx context.Context) map[reservation.Scope]bool {
 	drift := r.rereadAccepted(ctx)
 	for key, st := range r.open {
-		aboutShop := key.check == CheckOffersTooMany || key.check == CheckOffersTooFew // no member explains it
+		aboutShop := key.check == CheckOffersTooMany // no member explains it
 		drift[key.scope] = drift[key.scope] || st.settled() && !aboutShop
 	}
-	for s, reading := range r.latest { // an order of unknown status stops the bookings of returns, so an operator must hear of it
+	for s, reading := range r.latest { // an order of unknown status stops the returns, so an operator must hear of it
 		drift[s] = drift[s] || r.options.Returns && reading.Unknown > 0 && !reading.Closed() && time.Now().Before(reading.Version.EndsAt)
 	}
 	for _, s := range r.options.Recheck {
@@ -376,10 +372,8 @@ type contradiction struct {
 	status reservation.Status
 
 	severity Severity // empty: that of its check
-	noTask   bool     // the job `returns` opens its task, or a run that includes the version on sale
+	noTask   bool     // the daemon mends it
 	unasked  bool     // a repair withholds its units without anybody's approval
-
-	covered *coveredExcess // of an oversale
 }
 
 func (c contradiction) same(other contradiction) bool {

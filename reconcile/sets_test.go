@@ -259,10 +259,6 @@ var faults = map[string]faultCase{
 		fault: func(s *sale, _ []booking) string { return s.shopTotal(initial - 1) },
 		heal:  func(s *sale, _ []booking) { s.shopTotal(initial) },
 	},
-	reconcile.CheckOffersTooFew: {
-		fault: func(s *sale, _ []booking) string { return s.shopTotal(initial + 1) },
-		heal:  func(s *sale, _ []booking) { s.shopTotal(initial) },
-	},
 	reconcile.CheckEnvironment: {
 		fault: func(s *sale, _ []booking) string {
 			s.nodes = setUp(func(n *reconcile.RedisNode) { n.EvictionPolicy = "allkeys-lru" })

@@ -39,7 +39,7 @@ func (st *streak) finding() Finding {
 		Check: check.ID, Severity: cmp.Or(c.severity, check.Severity), Scope: jsonScope(c.scope), Subject: cmp.Or(c.subject, c.scope.Tag()),
 		Message: c.message, Evidence: Evidence{Redis: c.redis, Postgres: c.pg}, Rounds: st.rounds,
 		Repair: Repair{Kind: check.Repair, State: RepairStateNone, Detail: check.Advice},
-		cause:  c.cause, facts: c.identity(), status: c.status, noTask: c.noTask, unasked: c.unasked, covered: c.covered,
+		cause:  c.cause, facts: c.identity(), status: c.status, noTask: c.noTask, unasked: c.unasked,
 	}
 }
 
@@ -85,7 +85,7 @@ func (k *skuReading) shows(key checkIn) bool {
 		return k.unregisteredRead()
 	case CheckAllocationMismatch:
 		return s != nil && s.Full && k.allRead(key.scope.Version, false)
-	case CheckOversold, CheckOffersTooMany, CheckOffersTooFew:
+	case CheckOversold, CheckOffersTooMany:
 		return s != nil && k.allRead(key.scope.Version, true)
 	default:
 		return s != nil && s.Full && !s.Failed()

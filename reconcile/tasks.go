@@ -90,7 +90,7 @@ func (r *Report) Closed(s Scope) bool { return r.closed[s] }
 
 // task is the kind and cause of the task that a finding makes.
 func (f *Finding) task() (id, cause string, asks bool) {
-	manual := f.Repair.Kind == RepairManual && (f.Severity.Drift() || f.cause == CauseFreeAgain) && !taskkind.Of(f.Check).OnlyReported
+	manual := f.Repair.Kind == RepairManual && f.Severity.Drift() && !taskkind.Of(f.Check).OnlyReported
 	if f.noTask || f.Repair.State == RepairStateDone || (!manual && f.Check != CheckDeficit) {
 		return "", "", false
 	}

@@ -57,8 +57,8 @@ const (
 
 // Kinds of tasks about the units of cancelled orders.
 const (
-	TaskReturnStorm    = "return_storm"    // a scope went past max_return; its returns halt while this is open
-	TaskReturnsWaiting = "returns_waiting" // the shop's counter of sold units differs from the active orders, or Redis refuses a return
+	TaskReturnStorm    = "return_storm"    // a scope's cancellations may not be real; its returns halt while this is open
+	TaskReturnsWaiting = "returns_waiting" // Redis refuses a return
 )
 
 // Causes that both workers and reconciliations report, so that they open the same task.

@@ -4,8 +4,6 @@ package main
 
 import (
 	"fmt"
-	"regexp"
-	"strings"
 	"testing"
 )
 
@@ -67,54 +65,41 @@ func TestFreeViewOnlyAnAdditionPassesTheQuota(t *testing.T) {
 	})
 }
 
-func TestFreeViewARollCarriesOnlyCancelledOrders(t *testing.T) {
+func TestFreeViewOnlyCancelledOrdersAreAdvisedAfterARoll(t *testing.T) {
 	t.Parallel()
 
-	withAndWithoutSurplus(t, func(s *stockShop, surplus int) {
+	withAndWithoutSurplus(t, func(s *stockShop, _ int) {
 		s.setCancelled(true, "buyer1", "buyer2")
-		s.roll(keepOneRow, "shared")
+		s.open()
 		s.sql(`DELETE FROM public.sales WHERE rid = 'buyer4'`) // archived
 
-		s.wantSaid("status", true, "--add 2 --from-version 1")
-		s.run(exitFailed, supplyNext+"--add 3 --from-version 1", "has 2 units left")
-		s.run(exitDone, supplyNext+"--add 1 --from-version 1")
-		s.run(exitDone, supplyNext+"--follow", "8 are available")
-		s.wantJournal("carried 1, carried 1")
+		s.wantSaid("status", true, "--add 2 ")
+		s.run(exitDone, supplyNext+"--follow", "Nothing to do")
+		s.run(exitDone, supplyNext+"--add 2", "8 are available")
+		s.wantSaid("status", false, "--add")
 
 		s.sell(1)
 		s.deleteNewestOrders(1, 1)
-		advised := "--follow"
-		if surplus > 0 {
-			advised = "--add"
-		}
-		s.run(exitFailed, releaseMissing, "no counter of this sale alone", advised)
+		s.run(exitFailed, releaseMissing, "--add")
 		s.run(exitDone, approveKind+"order_missing --action accept")
-		s.run(exitDone, supplyNext+strings.Replace(advised, "--add", "--add 1", 1), "8 are available")
+		s.run(exitDone, supplyNext+"--add 1", "8 are available")
 	})
 }
 
-func TestFreeViewStatusNamesTheUnitsThatARollLeftBehind(t *testing.T) {
+func TestFreeViewWithheldUnitsComeBackAfterARoll(t *testing.T) {
 	t.Parallel()
 
 	s := newStockShop(t)
-	s.env = append(s.env, "RECONCILER_RETURNS_ENABLED=true")
 	s.showOnlyFree()
 	s.sell(4)
 	s.setFree(1)
 	s.run(exitDone, supplyFirst+"--follow")
-	s.run(exitDone, "scope roll $ACTIVITY --output json", `"sold": 4`)
-	s.sql(keepOneRow, s.version)
-	s.open("shared")
-	s.wantSaid("status", false, "left-behind")
+	s.run(exitDone, "scope roll $ACTIVITY --output json", `"sold": 4`, `"left": 1`, `"prepared": false`)
 
 	s.setFree(3)
-	s.wantSaid("status", true, "--add 2 ")
-	s.run(exitDone, supplyNext+"--add 2", "3 are available")
-
+	s.run(exitDone, supplyNext+"--follow", "3 are available")
 	s.setFree(100)
-	s.wantSaid("status", true, "--add 3 ")
-	s.run(exitDone, supplyNext+"--add 3", "6 are available")
-	s.wantSaid("status", false, "left-behind")
+	s.run(exitDone, supplyNext+"--follow", "6 are available")
 }
 
 func TestFreeViewAShortageIsReportedAsWithdrawn(t *testing.T) {
@@ -128,10 +113,7 @@ func TestFreeViewAShortageIsReportedAsWithdrawn(t *testing.T) {
 	s.run(exitDone, supplyFirst+"--follow")
 	s.wantJournal("withheld -5")
 
-	report := s.run(exitDone, "report sale $ACTIVITY --output json", `"withdrawn": 5`)
-	if regexp.MustCompile(`"sold_without_order": ?[1-9]`).MatchString(report) {
-		t.Errorf("a shortage is reported as sales:\n%s", report)
-	}
+	s.run(exitDone, "report sale $ACTIVITY --output json", `"withdrawn": 5`, `"sold": 4`, `"left": 1`, `"unexplained": 0`)
 }
 
 func TestFreeViewEndsTheTasksOfShipping(t *testing.T) {
@@ -141,12 +123,13 @@ func TestFreeViewEndsTheTasksOfShipping(t *testing.T) {
 	s.sell(6)
 	s.sql(`UPDATE stock SET total = total - 5, sold = sold - 5`)
 	s.run(exitDrift, repairAll)
-	s.wantSaid("task list", true, "offers_too_many", "sold_mismatch")
+	s.wantSaid("task list", true, "sold_mismatch")
 	s.wantSaid("task show 1", true, "shipping", "`free`")
-	s.wantSaid("task show 2", true, "shipping", "`free`")
+	s.wantStock(s.at(1, 0), "ACTIVE", 0, 6)
 
 	s.showOnlyFree()
 	s.run(exitDone, repairAll)
+	s.run(exitDone, supplyFirst+"--follow") // or the daemon restores them
 	s.wantSaid("task list", false, "offers_too_many", "sold_mismatch")
 	s.wantStock(s.at(1, 0), "ACTIVE", 4, 6)
 }
@@ -157,7 +140,7 @@ func TestAQuotaIsNotAdvisedToMatchTheWarehouse(t *testing.T) {
 	s := newOneRowShop(t)
 	s.setFree(1000)
 
-	s.wantSaid("reconcile", true, "If this sale is a quota, do nothing.")
+	s.run(exitDone, "reconcile --output json", `"findings": []`)
 	s.run(exitDone, supplyFirst+"--withdraw 5", "Lower your stock by 5 now")
 	s.wantSaid("doctor --output json", true, "lower your stock by 5 now")
 }

@@ -4,8 +4,6 @@ package main
 
 import (
 	"fmt"
-	"regexp"
-	"strings"
 	"testing"
 )
 
@@ -30,7 +28,7 @@ func (s *stockShop) startSecondRound(units int) {
 }
 
 // Of 10 units, version 1 sells 3 and version 2 sells 1. Two more leave the shelf, and then two are delivered.
-func TestExactlyADeliveryCanBeAddedToAnInheritedRow(t *testing.T) {
+func TestADeliveryToAnInheritedRowRestoresExactlyTheWithheldUnits(t *testing.T) {
 	t.Parallel()
 
 	for name, c := range map[string]struct {
@@ -48,7 +46,7 @@ func TestExactlyADeliveryCanBeAddedToAnInheritedRow(t *testing.T) {
 			s := newOneRowShop(t)
 			s.sell(3)
 			if c.rolls {
-				s.roll(keepOneRow, "shared")
+				s.open()
 			} else {
 				s.startSecondRound(7)
 			}
@@ -56,38 +54,20 @@ func TestExactlyADeliveryCanBeAddedToAnInheritedRow(t *testing.T) {
 
 			const supply = "scope supply $SKU --version 2 --reason counted "
 			s.sql(`UPDATE stock SET total = $1, sold = $2`, c.total, c.sold)
-			findings := s.run(exitDrift, "reconcile --output json", fmt.Sprintf("shows %d of %d sold", c.sold, c.total))
-			withBoth := regexp.MustCompile(`"active": ?\d+,\s*"active_in_version"`).FindAllString(findings, -1)
-			if len(withBoth) != strings.Count(findings, `"active_in_version"`) {
-				t.Errorf("a finding lacks the released key active:\n%s", findings)
-			}
-
+			s.run(exitDrift, "reconcile --output json", fmt.Sprintf("its total is %d, and %d are sold", c.total, c.sold))
 			s.run(exitDone, supply+"--follow")
-
-			report := s.run(exitDone, "report sale $ACTIVITY --output json")
-			if c.sold == 4 && regexp.MustCompile(`"sold_without_order": ?[1-9]`).MatchString(report) {
-				t.Errorf("a write-off is reported as sales:\n%s", report)
-			}
+			s.run(exitDone, "report sale $ACTIVITY --output json", `"sold": 4`, `"left": 4`)
 
 			s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '9 days', ends_at = now() - interval '8 days',
 				retention_until = now() - interval '1 day' WHERE activity_version = 1`)
 			s.sql(`UPDATE stock SET total = total + 2`)
 
-			s.run(exitFailed, supply+"--add 3", "has 6 free, which is 1 too few", "at most --add 2 fits")
-			s.run(exitDone, supply+"--add 2")
+			s.run(exitFailed, supply+"--add 1", "has 6 free, which is 1 too few") // the withheld units come first
+			s.run(exitDone, supply+"--follow")
 			s.wantStock(s.at(2, 0), "ACTIVE", 6, 1)
 			s.run(exitDone, supply+"--withdraw 1", "Lower your stock by 1 now")
 		})
 	}
-}
-
-func TestTheRecommendedViewIsSharedWhateverItsNumbers(t *testing.T) {
-	t.Parallel()
-
-	s := newOneRowShop(t)
-	s.roll(keepOneRow, "shared") // before the first sale
-	s.sell(2)
-	s.roll(`UPDATE stock SET v = v + 1, total = total + 5, sold = sold + 1 WHERE v = $1`, "shared")
 }
 
 func TestAViewThatOnlyJoinsTheRegistryNeedsARowPerVersion(t *testing.T) {
@@ -97,7 +77,7 @@ func TestAViewThatOnlyJoinsTheRegistryNeedsARowPerVersion(t *testing.T) {
 	s.sql(`CREATE OR REPLACE VIEW seckill.stock_evidence AS SELECT act AS activity_id, sku AS sku_id, v AS activity_version, s.total, sold
 		FROM public.stock AS s LEFT JOIN seckill.scope_allocation AS a ON (a.activity_id, a.sku_id, a.activity_version) = (act, sku, v)`)
 	s.sell(2)
-	s.roll(dropOldRow, "separate")
+	s.roll(dropOldRow)
 
 	s.sql(`INSERT INTO stock SELECT act, 'stocked', 3, 10, 0 FROM stock`)
 	s.run(exitDone, "scope create $SKU --version 3 --total 10 --starts now --ends +1h --dry-run", "has no stock row")

@@ -98,7 +98,7 @@ func TestStatusAddsUpTheUnitsOfARolledSale(t *testing.T) {
 
 	s := newOneRowShop(t)
 	s.sell(3)
-	s.roll(keepOneRow, "shared")
+	s.open()
 	s.run(exitDone, "reconcile")
 	s.sell(1)
 

@@ -43,7 +43,7 @@ func TestRollAfterAFailover(t *testing.T) {
 	s.run(exitFailed, "scope roll $ACTIVITY", "Nothing was paused", "--repair")
 	s.run(exitDone, repairAll)
 	s.run(exitDone, "scope roll $ACTIVITY")
-	s.run(exitDone, "scope roll $ACTIVITY --old-stock-capped")
+	s.run(exitDone, "scope roll $ACTIVITY")
 	s.wantStock(s.at(1, 0), "CLOSED", 0, 13)
 	s.wantStock(s.at(2, 0), "ACTIVE", 7, 0)
 }
@@ -60,7 +60,7 @@ func TestRollBesideAWithdrawalThatFindsNoUnit(t *testing.T) {
 	s.inRedis("hset", reservation.DefaultKeyspace.Stock(s.scope), "initial", 10, "available", 10)
 	s.buy(s.scope, strings.Split("abcdefghij", "")...)
 	s.run(exitDone, "scope roll $ACTIVITY", "2 available units of version 1 are not moved")
-	s.run(exitDone, "scope roll $ACTIVITY --old-stock-capped")
+	s.run(exitDone, "scope roll $ACTIVITY")
 	s.wantStock(s.at(2, 0), "ACTIVE", 8, 0)
 	s.run(exitDone, "reconcile --deep")
 }

@@ -38,7 +38,7 @@ func TestVersionlessOrdersAreRestoredAfterARoll(t *testing.T) {
 	s.env = append(s.env, "RECONCILER_ROCKETMQ_TOPIC="+topic, "RECONCILER_ROCKETMQ_CONSUMER_GROUP="+group)
 	s.buy(s.at(1, 0), "a", "b")
 	s.run(exitDone, "scope roll $ACTIVITY")
-	s.run(exitDone, "scope roll $ACTIVITY --old-stock-capped")
+	s.run(exitDone, "scope roll $ACTIVITY")
 	s.buy(s.at(2, 0), "c")
 	s.run(exitDone, "run --once --dry-run")
 	s.wantClaims("a:1 b:1 c:")

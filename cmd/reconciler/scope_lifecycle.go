@@ -38,11 +38,7 @@ func newScopeShow(a *app) *cobra.Command {
 			if err != nil {
 				return sel.explain(ctx, svc.Postgres, err)
 			}
-			shown := sales.RolledSales{ActivityID: sel.activity}
-			for _, sale := range chosen.Sales {
-				shown.SKUs, shown.Version = append(shown.SKUs, sale.SKUID), &sale.VersionID.Version
-			}
-			return showScopesWith(ctx, svc, out, scopeDetails{layouts: a.readLayouts(ctx, svc, shown), acrossVersions: true}, scopeFilters(chosen.Scopes()))
+			return showScopesWith(ctx, svc, out, scopeDetails{acrossVersions: true}, scopeFilters(chosen.Scopes()))
 		})
 	}
 	return cmd
@@ -345,7 +341,6 @@ func showScopes(ctx context.Context, svc *services.Services, out *result, filter
 type scopeDetails struct {
 	list      *apitypes.SKUList // that the scopes were created from; only in JSON
 	alreadySo bool              // their creation changed nothing; only in JSON
-	layouts   []layoutView
 	// acrossVersions adds the figures of rolled SKUs to the table. That reads their orders.
 	acrossVersions bool
 }
@@ -375,11 +370,10 @@ func showScopesWith(ctx context.Context, svc *services.Services, out *result, de
 		Schema    int                  `json:"schema"`
 		Scopes    []apitypes.LiveScope `json:"scopes"`
 		List      *apitypes.SKUList    `json:"list,omitempty"`
-		Layouts   []layoutView         `json:"stock_layouts,omitempty"`
 		AlreadySo bool                 `json:"already_so,omitempty"`
-	}{1, apitypes.NonNil(live), details.list, details.layouts, details.alreadySo}, func() error {
+	}{1, apitypes.NonNil(live), details.list, details.alreadySo}, func() error {
 		err := errors.Join(out.table("no scopes", table.Row{"ACTIVITY", "SKU", "VERSION", "BUCKET", "STATE", "TOTAL", "AVAILABLE", "RESERVED", "RELEASED", "TO SEND", "UNDECIDED", "ENDS"}, rows),
-			printAdjustmentSums(out, registered), printReturned(out, scopes, live), printLayouts(out.a.stderr, details.layouts))
+			printAdjustmentSums(out, registered), printReturned(out, scopes, live))
 		if details.acrossVersions {
 			out.a.printRolledSKUs(ctx, svc, registered)
 		}

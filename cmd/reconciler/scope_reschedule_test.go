@@ -84,12 +84,12 @@ func TestARollSaysWhoseTimesChange(t *testing.T) {
 	s.run(exitDone, "scope create $ACTIVITY --sku evening --version 1 --total 10 --starts +6h --ends +8h")
 	s.run(exitFailed, "scope roll $ACTIVITY --sku evenign --ends "+lateFlag, `no SKU "evenign"`)
 	s.run(exitDone, "scope roll $ACTIVITY --sku evening --ends "+lateFlag, "SKU evening will sell from")
-	s.run(exitDone, "scope roll $ACTIVITY --old-stock-capped")
+	s.run(exitDone, "scope roll $ACTIVITY")
 	evening := s.at(2, 0)
 	s.wantEnd(evening, noon)
 	evening.SKUID = "evening"
 	s.wantEnd(evening, late)
-	s.run(exitDone, "scope roll $ACTIVITY --ends "+lateFlag, "SKU "+s.scope.SKUID+" will sell from", "would all get the same")
+	s.run(exitDone, "scope roll $ACTIVITY --version 3 --ends "+lateFlag, "SKU "+s.scope.SKUID+" will sell from", "would all get the same")
 }
 
 func TestANewVersionDoesNotHideOtherSKUs(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores"
@@ -29,24 +28,23 @@ with the old version, whose stuck reservations are still recovered. New times ap
 every SKU unless you set --sku. To change only the times, use "scope reschedule", which
 needs no new version.
 
-With the reference schema, one transaction caps the old version at the units sold. If
-buyers are queued, the roll first pauses the sale and lets the queue drain. It does not wait
-for buyers whose message was consumed without an answer, unless releases are halted. Before
-it drops any buyer, it asks on a terminal; in a script it warns.
-With your own stock table:
-  1. Roll. While the sale continues, it waits for old reservations that are not queued and
-     reconciles the old version. Then it pauses the sale, waits for the other
-     reservations, reconciles again, closes the old version and prepares the new one.
-     The pause lasts while the consumer's backlog shrinks, for up to three minutes or
-     --wait; then the roll resumes the sale and fails. If the backlog stalls, or another
-     reservation outlasts a minute's pause, it resumes the sale, waits and starts over.
-     After other failures the sale stays paused: roll again, or resume it with --abort.
-  2. In one transaction, set the old version's total to the units sold, and add the new
-     version's row with the rest of that total. Step 1 prints both totals. With one row
-     per SKU and the recommended stock view, skip this step.
-  3. Roll again to open it. Add --old-stock-capped unless your seckill.stock_evidence view
-     shows the cap. This step records the stock layout: whether the versions share a row.
-     To correct it later, pass --stock-layout, for all SKUs or those in --sku.
+While the sale continues, the roll waits for old reservations that are not queued and
+reconciles the old version. Then it pauses the sale, waits for the other reservations,
+reconciles again, closes the old version and opens the new one. Units that the shop lacks
+are withheld before buyers arrive.
+
+The pause lasts while the consumer's backlog shrinks, for up to three minutes or --wait;
+then the roll resumes the sale and fails. If the backlog stalls, or another reservation
+outlasts a minute's pause, it resumes the sale, waits and starts over. After other
+failures the sale stays paused: roll again, or resume it with --abort.
+
+Without the seckill.stock_evidence view, or if it has no row for a new version that has
+units, the roll stops as with --prepare and prints two totals. If your stock table has a
+row per version, write both in one transaction. Then run the command again. With the
+reference schema, the roll writes shop.stock itself.
+
+For ten minutes after a roll, another one needs --version, so that a repeat does not roll
+twice.
 
 Closed or ended SKUs are skipped unless listed in --reopen. Checks run first, so a refused
 roll leaves the sale unchanged. An interrupted roll can be rerun. On a terminal it shows
@@ -59,14 +57,13 @@ func newScopeRoll(a *app) *cobra.Command {
 		Long:  rollHelp,
 		Example: `  reconciler scope roll --activity 10001 --sku 88001 --ends +240h --reason "ten more days"
   reconciler scope roll --activity 10001 --buckets 8 --dry-run
-  reconciler scope roll --activity 10001 --prepare --wait 30m
-  reconciler scope roll --activity 10001 --stock-layout shared --reason "one row per SKU"`,
+  reconciler scope roll --activity 10001 --prepare --wait 30m`,
 		Args: args(),
 	}
 	var r sales.Roll
 	f := cmd.Flags()
 	f.StringVar(&r.ActivityID, "activity", "", "activity `id`")
-	f.Int64Var(&r.To, "version", 0, "the new `version` (default: the next)")
+	f.Int64Var(&r.To, "version", 0, "the new `version` (default: the next; required for ten minutes after a roll)")
 	f.Int64Var(&r.Buckets, "buckets", 0, "`number` of stock buckets, reduced if few units are left (default: unchanged)")
 	f.Var(optionalInstant{&r.Starts}, "starts", "start of the sale: now, +10m or RFC 3339 (default: now, or the current start if later)")
 	f.Var(optionalInstant{&r.Ends}, "ends", "end of the sale: +1h or RFC 3339 (default: unchanged)")
@@ -76,20 +73,15 @@ func newScopeRoll(a *app) *cobra.Command {
 	f.StringSliceVar(&r.Reopen, "reopen", nil, "`SKUs` to reopen even if their sale is paused, closed or ended")
 	f.BoolVar(&r.LeaveLost, "leave-lost", false, "abandon buckets that Redis has lost since the roll began")
 	f.BoolVar(&r.Prepare, "prepare", false, "stop before the new version is opened")
-	f.BoolVar(&r.OldCapped, "old-stock-capped", false, "confirm that a late message for the old version cannot oversell")
-	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (default: 30s with shop.stock, otherwise 3m for the pause or a stalled consumer)")
+	f.DurationVar(&r.Wait, "wait", 0, "`duration` to wait for the old version's reservations (default: 3m for the pause or a stalled consumer)")
 	abort := f.Bool("abort", false, "abort an interrupted roll and resume the sales that it paused")
 	agreed := consentFlags(cmd, forceUsage)
 	require(cmd, "activity")
 	cmd.MarkFlagsMutuallyExclusive("ends", "longer-by")
 	cmd.MarkFlagsMutuallyExclusive("abort", "dry-run")
-	layout := addStockLayoutFlag(cmd)
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if f.Changed(stockLayoutFlag) {
-			return a.stateLayout(cmd, out, r, ledger.Layout(*layout), by)
-		}
 		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, c config.Config) error {
 			if *abort {
 				return abortRoll(ctx, svc, out, r.ActivityID, by)
@@ -101,13 +93,13 @@ func newScopeRoll(a *app) *cobra.Command {
 			if err := a.checkRoll(ctx, svc, out, r, agreed); err != nil || agreed.dryRun {
 				return err
 			}
-			return a.roll(ctx, svc, out, r, agreed, by)
+			return a.roll(ctx, svc, out, r, by)
 		})
 	}
 	return cmd
 }
 
-func (a *app) roll(ctx context.Context, svc *services.Services, out *result, r sales.Roll, agreed *consent, by *act) error {
+func (a *app) roll(ctx context.Context, svc *services.Services, out *result, r sales.Roll, by *act) error {
 	c := a.current.Config
 	r.Reconcile = c.Reconcile
 	guarded, err := svc.Guarded(mode.New(svc.Postgres, c, false, slog.Default()).Permit)
@@ -116,9 +108,6 @@ func (a *app) roll(ctx context.Context, svc *services.Services, out *result, r s
 	}
 	r.Guarded = guarded.Sales
 	r.Waiting = a.tellWaiting()
-	if a.asks(agreed) {
-		r.MayDrop = func(buyers int) bool { return a.agreed(ctx, texts.Say("ask.drop", "n", buyers).In(a.language())) }
-	}
 	r.Note = func(text string) { a.warn(text) }
 	rolled, err := svc.Sales.Roll(ctx, r, by.actor, by.reason)
 	if errors.Is(err, sales.ErrUndecided) {
@@ -128,11 +117,7 @@ func (a *app) roll(ctx context.Context, svc *services.Services, out *result, r s
 		return err
 	}
 	a.warn(svc.Sales.AwaitDurability(ctx, c.Redis, rolledScopes(r.ActivityID, rolled))...)
-	var layouts []layoutView
-	if len(rolled) > 0 && rolled[0].Open {
-		layouts = a.readLayouts(ctx, svc, sales.RolledSales{ActivityID: r.ActivityID, Version: &rolled[0].To})
-	}
-	return printRolled(out, r, rolled, layouts)
+	return printRolled(out, r, rolled)
 }
 
 func abortRoll(ctx context.Context, svc *services.Services, out *result, activityID string, by *act) error {
@@ -165,10 +150,10 @@ func (a *app) checkRoll(ctx context.Context, svc *services.Services, out *result
 	}
 	err = a.confirm(ctx, c, question{
 		slips: preview.Slips, cutsShort: slices.ContainsFunc(planned, func(p sales.PlannedSKU) bool { return p.Selling }),
-		show: func(out *result) error { return printPlannedRoll(out, r, planned, false) },
+		show: func(out *result) error { return printPlannedRoll(out, planned, false) },
 	})
 	if err == nil && c.dryRun {
-		err = printPlannedRoll(out, r, planned, true)
+		err = printPlannedRoll(out, planned, true)
 	}
 	return err
 }
@@ -182,29 +167,20 @@ type plannedView struct {
 	Buckets     int64     `json:"buckets"`
 	StartsAt    time.Time `json:"starts_at"`
 	EndsAt      time.Time `json:"ends_at"`
-	Queued      int       `json:"queued"` // buyers whom a roll of shop.stock may drop
 }
 
-func printPlannedRoll(out *result, r sales.Roll, planned []sales.PlannedSKU, dryRun bool) error {
+func printPlannedRoll(out *result, planned []sales.PlannedSKU, dryRun bool) error {
 	var views []plannedView
 	var rows []table.Row
-	var queued, silent, stragglers int
+	var stragglers int
 	for _, p := range planned {
-		queued += p.Queued
-		silent += p.Silent
 		stragglers += p.Stragglers
 		n := p.Next
-		views = append(views, plannedView{n.SKUID, p.From, n.Version, n.Total, n.Buckets, n.StartsAt.UTC(), n.EndsAt.UTC(), p.Queued + p.Silent})
-		rows = append(rows, table.Row{n.SKUID, p.From, n.Version, n.Total, n.Buckets, out.a.stamp(n.StartsAt), out.a.stamp(n.EndsAt)})
+		views = append(views, plannedView{n.SKUID, p.From, n.Version, p.Available, n.Buckets, n.StartsAt.UTC(), n.EndsAt.UTC()})
+		rows = append(rows, table.Row{n.SKUID, p.From, n.Version, p.Available, n.Buckets, out.a.stamp(n.StartsAt), out.a.stamp(n.EndsAt)})
 	}
 	next := planned[0].Next
 	effect := texts.Say("ask.roll", "n", len(rows), "version", next.Version)
-	if queued > 0 {
-		effect = texts.Sentences(effect, texts.Say("ask.roll_queued", "n", queued, "time", r.DrainLimit().String()))
-	}
-	if silent > 0 {
-		effect = texts.Sentences(effect, texts.Say("roll.drops_silent", "n", silent))
-	}
 	if stragglers > 0 {
 		effect = texts.Sentences(effect, texts.Say("roll.waits_selling", "n", stragglers))
 	}
@@ -248,18 +224,17 @@ type rolledView struct {
 	Sold        int64  `json:"sold"`
 	Left        int64  `json:"left"`
 	Buckets     int64  `json:"buckets"`
-	Doubtful    int64  `json:"doubtful,omitempty"` // free units that the roll has left off sale
-	// The totals to write in a stock table with a row per version, after step 1.
+	// The totals to write in a stock table with a row per version, if the roll has stopped.
 	OldTotal *int64 `json:"old_total,omitempty"`
 	NewTotal *int64 `json:"new_total,omitempty"`
 }
 
-func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []layoutView) error {
+func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU) error {
 	prepared := slices.ContainsFunc(rolled, func(s sales.RolledSKU) bool { return !s.Open })
 	views := make([]rolledView, len(rolled))
 	rows := make([]table.Row, len(rolled))
 	for i, s := range rolled {
-		views[i] = rolledView{SKUID: s.SKUID, FromVersion: s.From, ToVersion: s.To, Sold: s.Sold, Left: s.Left, Buckets: s.Buckets, Doubtful: s.Doubtful}
+		views[i] = rolledView{SKUID: s.SKUID, FromVersion: s.From, ToVersion: s.To, Sold: s.Sold, Left: s.Left, Buckets: s.Buckets}
 		rows[i] = table.Row{s.SKUID, s.From, s.To, s.Sold, s.Left, s.Buckets}
 		if s.Totals != nil {
 			views[i].OldTotal = &s.Totals.Old
@@ -271,13 +246,12 @@ func printRolled(out *result, r sales.Roll, rolled []sales.RolledSKU, layouts []
 		ActivityID string       `json:"activity_id"`
 		Prepared   bool         `json:"prepared"` // not open yet: another roll opens it
 		SKUs       []rolledView `json:"skus"`
-		Layouts    []layoutView `json:"stock_layouts,omitempty"`
-	}{1, r.ActivityID, prepared, views, layouts}, func() error {
+	}{1, r.ActivityID, prepared, views}, func() error {
 		err := out.table("no SKU", table.Row{"SKU", "VERSION", "NEW VERSION", "SOLD", "AVAILABLE", "BUCKETS"}, rows)
 		if err == nil && prepared {
 			err = printNextStep(out, r, rolled)
 		}
-		return errors.Join(err, printLayouts(out.a.stderr, layouts))
+		return err
 	})
 }
 
@@ -289,10 +263,11 @@ func printNextStep(out *result, r sales.Roll, rolled []sales.RolledSKU) error {
 		again += " without --prepare"
 	}
 
-	lines := []string{
-		"\nprepared and not open yet: nobody can buy until you " + again + ".",
-		"If your own table has one row per SKU, change no total, and add --old-stock-capped. The recommended stock view needs no change; any other must show the row under the new version.",
-		"If your own table has a row per version, update it first: the new row gets the old row's total minus sold. Do not copy AVAILABLE: it leaves out the units of cancelled orders.",
+	lines := []string{"\nprepared and not open yet: nobody can buy until you " + again + "."}
+	if slices.ContainsFunc(rolled, func(s sales.RolledSKU) bool { return s.Totals != nil }) {
+		lines = append(lines,
+			"If your stock table has one row per SKU, change no total. If you have a stock view, it must show that row under the new version.",
+			"If it has a row per version, first write these totals in one transaction:")
 	}
 	for _, s := range rolled {
 		if s.Totals != nil {

@@ -13,11 +13,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func TestARollWarnsOfUnitsThatTheSaleNeverHad(t *testing.T) {
+func TestARollOffersNoUnitsThatTheSaleNeverHad(t *testing.T) {
 	t.Parallel()
+
 	s := newTroubledShop(t, 1)
 	s.sql(`UPDATE shop.stock SET total = 1000`)
-	s.run(exitDone, "scope roll $ACTIVITY", "would sell all 999")
+	s.run(exitDone, "scope roll $ACTIVITY")
+	s.wantStock(s.at(2, 0), "ACTIVE", 9, 0)
 }
 
 func TestDoctorAndARollNameAWrongIndexOnBuyers(t *testing.T) {
@@ -38,22 +40,16 @@ func TestDoctorAndARollNameAWrongIndexOnBuyers(t *testing.T) {
 	s.run(exitDone, "scope roll $ACTIVITY --dry-run", "one_each includes the version")
 }
 
-func TestATerminalAsksBeforeARollDropsBuyers(t *testing.T) {
+func TestARollDropsNoQueuedBuyer(t *testing.T) {
 	t.Parallel()
+
 	s := newTroubledShop(t, 1)
 	saletest.NewPurchase(s.sale, "ann", "click").Reserve(t, saletest.Scripts(t, s.redis), time.Hour, reservation.StatusEnqueued)
-	s.run(exitDone, "scope roll $ACTIVITY --dry-run", "1 buyer is queued")
-	x := s.onTerminal("scope", "roll", "--activity", s.sale.ActivityID, "--wait", "1ms")
-	x.awaits("Continue? [y/N]")
-	x.types("y\n")
-	x.awaits("Roll anyway? [y/N]")
+
+	s.run(exitIncomplete, "scope roll $ACTIVITY --wait 1ms", "still undecided", "--abort")
 	s.wantStock(s.sale, "PAUSED", 8, 2)
-	x.types("n\n")
-	if x.exits() != exitFailed {
-		t.Error(x.screen())
-	}
+	s.run(exitDone, "scope roll $ACTIVITY --abort")
 	s.wantStock(s.sale, "ACTIVE", 8, 2)
-	s.run(exitDone, "scope roll $ACTIVITY --wait 1ms", "1 queued buyer loses")
 }
 
 func TestABrokenOffRollIsShownUntilItsSuggestedCommandFinishesIt(t *testing.T) {
@@ -93,7 +89,8 @@ func TestASuggestedRollCarriesEverythingThatWasAskedFor(t *testing.T) {
 	own, other := s.at(1, 0), more[0]
 	follow := func(flags string) {
 		s.run(exitDone, s.suggestion("scope reschedule --yes --activity "+own.ActivityID+" "+flags))
-		s.run(exitDone, "scope roll $ACTIVITY --old-stock-capped")
+		s.run(exitDone, "scope roll $ACTIVITY")
+		s.sql(`UPDATE seckill.scope_allocation SET current_since = current_since - interval '1 hour'`)
 		own.Version++
 		other.Version++
 	}

@@ -32,9 +32,8 @@ your stock before you add new goods, and lower it after you withdraw goods that 
 
 If the shop's stock was changed elsewhere, --follow makes Redis match the shop's available
 stock without changing the shop's total. If the stock view shows only "free", it stops at
-the units that you have put on sale. --from-version adds units from cancelled orders
-of a rolled version; "reconciler status" shows how many there are. Units that it asks you
-to count need a new --reason that begins with "counted".
+the quota. Units of orders that were cancelled in an earlier version go on sale again with
+--add; "reconciler status" shows how many there are.
 
 Rerunning the same command is safe: it completes the adjustment and never applies it
 twice. For a second adjustment of the same size, use a different --reason or --id.
@@ -47,14 +46,13 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 		Args: args(),
 	}
 	var s sales.Adjustment
-	var add, withdraw, from int64
+	var add, withdraw int64
 	var follow bool
 	chosen := selectorFlags(cmd, true)
 	f := cmd.Flags()
 	f.Int64Var(&add, "add", 0, "`units` to add")
 	f.Int64Var(&withdraw, "withdraw", 0, "`units` to withdraw")
 	f.BoolVar(&follow, "follow", false, "change only Redis, to match the shop's available stock")
-	f.Int64Var(&from, "from-version", 0, "with --add: the rolled `version` whose cancelled or deleted orders had the units")
 	f.StringVar(&s.ID, "id", "", "`name` to use as the idempotency key (default: derived from units, bucket and reason)")
 	f.BoolVar(&s.TotalRaised, "total-raised", false, "confirm that your stock table includes the added units; required without the seckill.stock_evidence view")
 	f.BoolVar(&s.DryRun, "dry-run", false, "validate and show the plan without applying it")
@@ -71,9 +69,6 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := checkAdjustmentFlags(cmd, follow, add+withdraw); err != nil {
 			return usageError(cmd, err)
-		}
-		if f.Changed("from-version") {
-			s.From = &from
 		}
 		if err := by.checkReason(cmd); err != nil && !s.DryRun {
 			return err
@@ -117,12 +112,10 @@ func (a *app) missingVersion(cmd *cobra.Command, chosen *selector) error {
 func checkAdjustmentFlags(cmd *cobra.Command, follow bool, units int64) error {
 	given := cmd.Flags().Changed
 	switch {
-	case follow && slices.ContainsFunc([]string{"add", "withdraw", "bucket", "id", "total-raised", "from-version"}, given):
+	case follow && slices.ContainsFunc([]string{"add", "withdraw", "bucket", "id", "total-raised"}, given):
 		return errors.New("--follow calculates the units and buckets: pass only the version, --reason and optionally --dry-run")
 	case !follow && (given("add") == given("withdraw") || units < 1):
 		return errors.New("give either --add or --withdraw, with at least 1 unit, or --follow")
-	case given("from-version") && !given("add"):
-		return errors.New("--from-version needs --add")
 	default:
 		return nil
 	}
@@ -141,10 +134,6 @@ func (a *app) adjustment(ctx context.Context, svc *services.Services, change fun
 	}
 	if done.Recovered {
 		a.warn("Redis already has these units, and PostgreSQL had lost their record, so they are recorded without being added again")
-	}
-	if done.Doubtful > 0 {
-		a.warn(fmt.Sprintf("%[1]d free units of the shop's row stay off sale, because late payments of an earlier version may have used them. "+
-			"Count the goods. If they are in stock after all, add them with --add %[1]d and a new --reason; in shop.stock, lower the row's total by %[1]d first", done.Doubtful))
 	}
 	if err := printAdjusted(out, s, done, unfinished); err != nil {
 		return err
@@ -165,31 +154,23 @@ func printAdjusted(out *result, s sales.Adjustment, done sales.Adjusted, unfinis
 		rows[i] = table.Row{t.Scope().Bucket, fmt.Sprintf("%+d", t.Units()), orDash(string(t.State)), orDash(t.ID), orDash(t.Reason)}
 	}
 	return out.print(apitypes.OfAdjusted(done, s.DryRun), func() error {
-		if len(rows) == 0 && done.Doubtful > 0 {
-			return out.line("Nothing was changed.")
-		}
 		if len(rows) == 0 {
 			return out.line("Nothing to do: Redis offers no unit that the shop lacks, and --follow has none to add.")
 		}
 		if err := out.table("", table.Row{"BUCKET", "UNITS", "STATE", "TRANSFER", "REASON"}, rows); err != nil || unfinished {
 			return err
 		}
-		return out.line("\n%s", adjustmentSummary(s, done, planned))
+		return out.line("\n%s", adjustmentSummary(done, planned))
 	})
 }
 
-func adjustmentSummary(s sales.Adjustment, done sales.Adjusted, planned bool) string {
+func adjustmentSummary(done sales.Adjusted, planned bool) string {
 	numbers := fmt.Sprintf("%d units, of which %d are available.", done.Total, done.Available)
-	if done.Repaid() > 0 {
-		numbers += fmt.Sprintf(" Another %d go to orders of an earlier version that were paid after its roll.", done.Repaid())
-	}
 	switch {
 	case planned:
 		return "Dry run: nothing was changed. The version would have " + numbers
 	case done.OwnStock && done.Units < 0:
 		return fmt.Sprintf("The version now has %s\nLower your stock by %d now, if those units are gone and you have not lowered it yet.", numbers, -done.Units)
-	case done.OwnStock && s.From != nil:
-		return fmt.Sprintf("The version now has %s\nIf version %d has a row of its own in your stock table, and that still has these %d units, take them out of its total.", numbers, *s.From, done.Units)
 	default:
 		return "The version now has " + numbers
 	}

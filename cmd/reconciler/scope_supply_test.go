@@ -26,7 +26,6 @@ func TestStatusNamesWhatARollHasLeftAndTheCommandThatSellsIt(t *testing.T) {
 	if left := advised(); len(left) > 0 {
 		t.Errorf("status still advises %q", left)
 	}
-	s.run(exitFailed, "scope supply $SKU --version 2 --add 1 --from-version 1 --reason again", "version 1 has 0 units left")
 }
 
 func TestAdjustmentFollowsTheShop(t *testing.T) {

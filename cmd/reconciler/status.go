@@ -130,7 +130,6 @@ func printStatus(out *result, s inspect.Status, all bool) error {
 			addReturns(sheet, s, all)
 		}
 		addAdjustments(sheet, s, all)
-		addLeftovers(sheet, s, all)
 
 		first := tabular.Wrap(tabular.Printable(s.StatusSummary.Summary().In(sheet.Language)), sheet.Width)
 		if isTerminal(out.a.stdout) && os.Getenv("NO_COLOR") == "" {
@@ -298,17 +297,6 @@ func addAdjustments(sheet *tabular.Sheet, s inspect.Status, all bool) {
 			line = texts.Sentences(line, texts.Say("status.supply_open"))
 		}
 		sheet.Line(line)
-	}
-	addMore(sheet, more, "--all")
-}
-
-func addLeftovers(sheet *tabular.Sheet, s inspect.Status, all bool) {
-	leftovers, more := firstRows(s.StatusSummary.Leftovers, all)
-	for _, l := range leftovers {
-		sheet.Gap()
-		for _, sentence := range l.Advice() {
-			sheet.Line(sentence)
-		}
 	}
 	addMore(sheet, more, "--all")
 }

@@ -113,23 +113,30 @@ var waysOutOfHalts = []wayOut{
 		s.cancel("ann")
 		s.cancel("zoe")
 	}, steps: []step{typed, typed}},
-	{kind: "returns_waiting", cause: "sold_below_orders", raisedBy: theDaemon, stage: func(s *troubledShop) {
+	{kind: "return_storm", cause: "sold_above_orders", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.set("RETURNS_ENABLED=true")
-		s.sql(`UPDATE shop.stock SET sold = 0`)
-	}, steps: []step{skipped, typed}},
-	{kind: "returns_waiting", cause: "sold_above_orders", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.sql(`UPDATE shop.stock SET total = 100`) // a surplus, which has room for any return
+		s.sell(buyers(7)...)
+		s.run(exitDone, "run --once")
+		s.sql(`UPDATE shop.orders SET status = 'CANCELLED'`)
+	}, steps: []step{typed, byHand(func(s *troubledShop) { s.sql(`UPDATE shop.stock SET sold = 0`) }), typedThen(func(s *troubledShop) {
+		s.awaitAvailable(10)
+	})}},
+	{kind: "returns_waiting", cause: "redis_refused", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.set("RETURNS_ENABLED=true")
-		s.sql(`UPDATE shop.stock SET sold = sold + 6`)
-	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) })}},
-	{kind: "returns_waiting", cause: "offers_too_many", raisedBy: theDaemon, stage: func(s *troubledShop) {
-		s.set("RETURNS_ENABLED=true")
+		s.inRedis("copy", reservation.DefaultKeyspace.Stock(s.sale), reservation.DefaultKeyspace.User(s.sale, "zoe"), "replace") // a hash, where a string belongs
 		s.cancel("zoe")
-		s.sql(`UPDATE shop.stock SET total = 9`)
-	}, steps: []step{skipped, typed}},
-	{kind: "returns_waiting", cause: "shop_has_fewer", raisedBy: theDaemon, stage: func(s *troubledShop) {
-		s.set("RETURNS_ENABLED=true")
-		s.showFree(3)
-	}, steps: []step{skipped, typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) })}},
+	}, steps: []step{typedThen(func(s *troubledShop) {
+		s.inRedis("set", reservation.DefaultKeyspace.User(s.sale, "zoe"), "zoe", "keepttl")
+		s.awaitAvailable(10)
+	}), typed}},
+}
+
+func (s *troubledShop) awaitAvailable(units int64) {
+	s.await(func() error {
+		available, err := s.redis.HGet(s.t.Context(), reservation.DefaultKeyspace.Stock(s.sale), "available").Int64()
+		return saletest.Replied(available, err, available == units)
+	})
 }
 
 // showFree replaces the stock view with one that has so many free units.

@@ -15,7 +15,7 @@ import (
 var waysOutOfOrders = []wayOut{
 	{kind: "order_scope_mismatch", name: "another owner", stage: (*troubledShop).changeOwner, steps: []step{typed, typed}},
 	{kind: "order_scope_mismatch", name: "another size", stage: (*troubledShop).changeSize, steps: []step{typed, typedThen(func(s *troubledShop) {
-		s.follow("offers_too_many", "", typed)
+		s.run(exitDone, "reconcile --repair --yes")
 		s.wantStock(s.large(), "ACTIVE", 9, 0)
 	})}},
 	{kind: "order_scope_mismatch", name: "another size with returns", stage: (*troubledShop).changeSize, steps: []step{typed, typedThen(func(s *troubledShop) {
@@ -60,9 +60,7 @@ var waysOutOfOrders = []wayOut{
 	{kind: "order_missing", name: "rolled back", stage: func(s *troubledShop) {
 		s.sql(`DELETE FROM shop.orders; UPDATE shop.stock SET sold = 0`)
 	}, steps: []step{skipped, skipped, typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 10, 0) })}},
-	{kind: "order_missing", name: "accept", stage: (*troubledShop).archive, steps: []step{skipped, skipped, skipped, skipped, typedThen(func(s *troubledShop) {
-		s.follow("sold_mismatch", "above", typed, skipped, typed)
-	})}},
+	{kind: "order_missing", name: "accept", stage: (*troubledShop).archive, steps: []step{skipped, skipped, skipped, skipped, typed}},
 	{kind: "duplicate_order", stage: func(s *troubledShop) {
 		s.sql(`ALTER TABLE shop.orders DROP CONSTRAINT orders_reservation_id_key; DROP INDEX shop.orders_one_active; UPDATE shop.stock SET sold = 2`)
 		s.pastTheTrigger(func() {

@@ -42,33 +42,22 @@ var waysOutOfStock = []wayOut{
 		s.oversell()
 	}, steps: []step{typed, byHand(func(s *troubledShop) { s.takeBackSurplus() })}},
 	{kind: "oversold", stage: (*troubledShop).oversell, steps: []step{typed, byHand((*troubledShop).takeBackSurplus), skipped, typed}},
-	{kind: "offers_too_many", stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 4`) }, steps: []step{
+	{kind: "offers_too_many", name: "approved", stage: (*troubledShop).loseGoodsUnfollowed, steps: []step{
 		typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 3, 1) }),
 	}},
-	{kind: "offers_too_many", cause: "paid_after_roll", raisedBy: theDaemon, stage: func(s *troubledShop) {
-		s.set("RETURNS_ENABLED=true")
-		s.sell("bob")
-		s.cancel("bob")
-		s.run(exitDone, "run --once")
-		s.typeIn("reconciler scope roll --activity " + s.sale.ActivityID + " --reason test --yes")
-		s.sql(`DELETE FROM seckill.reference_version; DROP VIEW seckill.stock_evidence; UPDATE shop.orders SET status = 'PAID'`)
-		s.set("RETURNS_ENABLED=false", "RECONCILE_REPAIR=off")
-	}, steps: []step{typedThen(func(s *troubledShop) {
-		s.wantStock(s.at(2, 0), "ACTIVE", 8, 0)
-		s.set("RECONCILE_REPAIR=auto")
-	})}},
-	{kind: "offers_too_few", raisedBy: noTask, stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 12`) }, steps: []step{typed}},
-	{kind: "offers_too_few", cause: "no_stock_row", name: "added", raisedBy: theDaemon, stage: (*troubledShop).forgetStockRow, steps: []step{
+	{kind: "offers_too_many", name: "corrected", raisedBy: theDaemon, stage: (*troubledShop).loseGoodsUnfollowed, steps: []step{
+		skipped, byHand(func(s *troubledShop) { s.sql(`UPDATE shop.stock SET total = 10`) }),
+	}},
+	{kind: "offers_too_many", name: "followed", raisedBy: theDaemon, stage: func(s *troubledShop) {
+		s.set("STOCK_FOLLOW=off", "RETURNS_ENABLED=true")
+		s.showFree(3)
+	}, steps: []step{skipped, skipped, byHand(func(s *troubledShop) { s.set("STOCK_FOLLOW=down") })}},
+	{kind: "offers_too_many", cause: "no_stock_row", name: "added", raisedBy: theDaemon, stage: (*troubledShop).forgetStockRow, steps: []step{
 		byHand(func(s *troubledShop) { saletest.Stock(s.t, s.db, s.large(), 10) }),
 	}},
-	{kind: "offers_too_few", cause: "followed_units_free", stage: func(s *troubledShop) {
-		s.sql(`UPDATE shop.stock SET total = sold`)
-		s.run(exitDone, "scope supply $SKU --version 1 --follow --reason counted")
-		s.sql(`UPDATE shop.stock SET total = 10`)
-	}, steps: []step{typedThen(func(s *troubledShop) { s.wantStock(s.sale, "ACTIVE", 9, 1) })}},
-	{kind: "sold_mismatch", cause: "above", stage: func(s *troubledShop) {
-		s.sql(`UPDATE shop.stock SET sold = sold + 1, total = total + 1`)
-	}, steps: []step{typed, skipped, typed}},
+	{kind: "offers_too_few", stage: func(s *troubledShop) {
+		s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('offers_too_few', $1, 'followed_units_free', 1)`, s.sale.Tag())
+	}, steps: []step{byHand((*troubledShop).keepDaemonRunning)}},
 	{kind: "sold_mismatch", cause: "below", stage: func(s *troubledShop) { s.sql(`UPDATE shop.stock SET sold = 0`) }, steps: []step{
 		skipped, byHand(func(s *troubledShop) { s.sql(`UPDATE shop.stock SET sold = 1`) }), typed,
 	}},
@@ -135,6 +124,12 @@ var waysOutOfStock = []wayOut{
 		s.inRedis("del", reservation.DefaultKeyspace.Stock(s.at(1, 1)), reservation.DefaultKeyspace.Meta(s.at(1, 1)))
 		s.run(exitDone, "scope close $SKU --version 1 --bucket 1 --reason lost")
 	}, steps: []step{typed, typed}},
+}
+
+// loseGoodsUnfollowed loses more units than the daemon may withhold without an approval.
+func (s *troubledShop) loseGoodsUnfollowed() {
+	s.set("STOCK_FOLLOW=off")
+	s.sql(`UPDATE shop.stock SET total = 4`)
 }
 
 func (s *troubledShop) addStockByHand() {

@@ -438,11 +438,15 @@ type Returns struct {
 
 // Stock is how Redis follows the shop's stock table.
 type Stock struct {
-	// What to do when Redis offers more units than the shop has available. off: open an
-	// offers_too_many task. down: withdraw the excess from Redis; requires reconcile.repair:
-	// auto. Adding units always requires an operator. With a stock view that shows free, down
-	// also lets reselling record a shortage of any size.
+	// What to do when Redis offers more units than the shop has free. down: withhold them until
+	// the shop has them again. off: open an offers_too_many task before withholding more than 5
+	// units or 1%. Imported sales, and a reconcile.repair other than auto, imply off.
 	Follow string `yaml:"follow" oneof:"off down"`
+}
+
+// FollowsDown reports whether the daemon withholds a shortage of any size without an operator.
+func (c Config) FollowsDown() bool {
+	return c.Stock.Follow == FollowDown && c.Reconcile.Repair == RepairAuto
 }
 
 // MaxReturn bounds the returns of one scope in a window.

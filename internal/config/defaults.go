@@ -77,7 +77,7 @@ func Default() Config { //nolint:funlen // one table
 		},
 		Scopes:  Scopes{Discover: DiscoverReport},
 		Returns: Returns{Every: 5 * time.Second, Grace: 10 * time.Second, MaxReturn: MaxReturn{Percent: 50, Min: 20, Window: 10 * time.Minute}},
-		Stock:   Stock{Follow: FollowOff},
+		Stock:   Stock{Follow: FollowDown},
 		Rebalance: Rebalance{
 			Every: 10 * time.Second, SharePercent: 50, MinUnits: 1, MaxUnits: 1000, CoolDown: 20 * time.Second,
 		},

@@ -395,3 +395,17 @@ func FuzzMaskConnection(f *testing.F) {
 		}
 	})
 }
+
+func TestTheDaemonFollowsDownOnlyWhileItRepairs(t *testing.T) {
+	t.Parallel()
+
+	c := Default()
+	if !c.FollowsDown() {
+		t.Error("it does not follow by default")
+	}
+
+	c.Reconcile.Repair = RepairOff
+	if c.FollowsDown() {
+		t.Error("it follows without repairs")
+	}
+}

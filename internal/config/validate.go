@@ -212,9 +212,6 @@ func (k *checker) returns(c Config) {
 	if c.Returns.Enabled && (c.Reconcile.Repair != RepairAuto || c.Reconcile.Quick == "") {
 		k.failf("returns.enabled", "needs reconcile.repair: auto and a schedule in reconcile.quick: they give a unit to an order that is paid after its return")
 	}
-	if c.Stock.Follow == FollowDown && c.Reconcile.Repair != RepairAuto {
-		k.failf("stock.follow", "needs reconcile.repair: auto, since following the shop is a repair")
-	}
 }
 
 func (k *checker) transfer(t Transfer) {

@@ -105,7 +105,7 @@ func TestPaidAndCancelledOrdersAreShownWithoutRedis(t *testing.T) {
 	reads(t, s.browser(readToken).page(s.activityPath()), "Paid 2 Unpaid", "Available ≥ 200", "Cancelled orders 1 Still", "– 2 –")
 }
 
-// The old version's Redis goes on counting the cancelled orders whose units a roll has moved.
+// The units of cancelled orders stay in the old version, and count neither as sold nor as available.
 func TestARollAfterCancellationsShowsTheUnitsOnSale(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -119,10 +119,10 @@ func TestARollAfterCancellationsShowsTheUnitsOnSale(t *testing.T) {
 		return err
 	})
 	tee.Version = 8
-	for range 2 { // before a reconciliation has seen the cancellations, and after
-		reads(t, v.page("/"), "selling 2 10 240")
-		reads(t, v.page(s.activityPath()), "Sold 10 Total: 250", "Available 240")
-		reads(t, v.page(versionPath(tee)), "Available 40 Total: 40")
+	for _, sold := range []int{12, 10} { // before a reconciliation has seen the cancellations, and after
+		reads(t, v.page("/"), fmt.Sprintf("selling 2 %d 238", sold))
+		reads(t, v.page(s.activityPath()), "Sold 10 Total: 250", "Available 238", "Still holding a unit: 2")
+		reads(t, v.page(versionPath(tee)), "Available 38 Total: 38")
 		s.daemon.Once(t.Context())
 	}
 

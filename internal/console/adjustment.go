@@ -47,7 +47,7 @@ func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		status, data.Problem, data.NotRaised = statusOf(err), new(describeError(err)), errors.Is(err, pgstore.ErrTotalNotRaised)
 		// This attempt or an earlier one may have been committed. A new id would then change the stock twice.
-		data.Retry = !data.Request.DryRun && len(data.Rows) == 0 && !errors.Is(err, pgstore.ErrNotReady)
+		data.Retry = !data.Request.DryRun && len(data.Rows) == 0
 		if data.Retry && (status >= http.StatusInternalServerError || down(err)) {
 			data.Problem.Word = "supply_unknown"
 		}
@@ -57,14 +57,7 @@ func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (c *Console) adjust(ctx context.Context, request sales.Adjustment) (sales.Adjusted, error) {
-	defer c.rolled.forget()
-
-	if request.From != nil {
-		if err := c.refuseUnready(ctx, request); err != nil {
-			return sales.Adjusted{}, err
-		}
-		request.OnlyProven = true // another operator or the daemon may take the proven units first
-	}
+	defer c.rounds.forget()
 
 	return c.manager().Adjustment(ctx, request)
 }
@@ -76,9 +69,6 @@ func adjustmentOf(r *http.Request) (d adjustmentData, err error) {
 		return d, err
 	}
 	f := &form{r: r}
-	if d.Action == "add" && f.text("from") != "" && !isAPI(r) {
-		s.From = new(f.number("from", ""))
-	}
 	if d.Asked, err = config.Int(r.FormValue("units")); err != nil || d.Asked <= 0 {
 		return d, fieldError{"units", errors.Join(errUnits, err)}
 	}

@@ -210,7 +210,7 @@ func (c command) route() string {
 	case "scope create":
 		return "/scopes"
 	case "scope supply":
-		if c.flags.Has("follow") || c.flags.Has("from-version") { // only the command can
+		if c.flags.Has("follow") { // only the command can
 			return ""
 		}
 		if c.flags.Has("add") {

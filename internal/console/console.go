@@ -46,7 +46,7 @@ type Console struct {
 	saleReportTurn chan struct{} // held while a page reads a whole sale
 	rebuilds       rebuilds
 	timelines      *timeline.Reader
-	rolled         rolledUnitsCache
+	rounds         roundsCache
 }
 
 // New prepares a console; [Console.Register] puts it on a server.

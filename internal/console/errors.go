@@ -54,7 +54,6 @@ var refusals = []refusal{
 
 	{one(sales.ErrAdjustmentUnfinished), http.StatusAccepted, "unfinished", false},
 	{one(sales.ErrAdjustmentShort), http.StatusConflict, "short", true},
-	{one(pgstore.ErrNotReady), http.StatusConflict, "not_ready", false},
 	{one(pgstore.ErrTotalNotRaised), http.StatusConflict, "total", false},
 	{one(pgstore.ErrRolling), http.StatusConflict, "rolling", true},
 	{one(transfer.ErrSupplyRefused), http.StatusConflict, "supply", false},

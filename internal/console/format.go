@@ -47,6 +47,7 @@ func functions(s translator, changes bool) template.FuncMap {
 		"action":       catalogue(texts.Action),
 		"outcome":      catalogue(texts.Outcome),
 		"field":        catalogue(texts.Field),
+		"translated":   texts.Translate,
 		"sample":       texts.Sample,
 		"values":       s.values,
 		"repairDetail": repairDetail,

@@ -42,11 +42,11 @@ func TestMismatchShowsBothValues(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	s.buy(t, "buyer", s.reserveFor("buyer", time.Hour))
-	s.exec(`UPDATE shop.stock SET sold = 37`)
+	s.exec(`UPDATE shop.stock SET sold = 0`)
 	s.daemon.Once(t.Context())
 	v := s.browser(readToken)
 	v.header.Set("Accept-Language", "zh")
-	reads(t, v.page(s.taskPage("sold_mismatch")), texts.Field("active").ZH+" 1", texts.Field("sold").ZH+" 37")
+	reads(t, v.page(s.taskPage("sold_mismatch")), texts.Field("active").ZH+" 1", texts.Field("sold").ZH+" 0")
 }
 
 func TestTasksBySeverityAndAge(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -23,18 +24,19 @@ func TestPagesSayWhatResellingWaitsFor(t *testing.T) {
 	s.exec(`UPDATE shop.stock SET sold = 3`)
 	other := s.sell(reservation.Scope{ActivityID: s.spec.ActivityID, SKUID: "88002"}, 7, 10, 1).Scopes()[0]
 
-	const heading, numbers = "Cancelled orders that still hold a unit", "sold 3, active orders 0, difference +3"
+	const heading, numbers = "Cancelled orders that still hold a unit", "your table has 197 free, and Redis offers 199"
 	v := s.browser(readToken)
-	reads(t, v.page(s.versionPath()), heading, "sold counter is above", numbers)
+	reads(t, v.page(s.versionPath()), heading, "fewer units free", numbers)
 	if strings.Contains(v.page(versionPath(other)), heading) {
 		t.Error("the page of another SKU shows the wait")
 	}
 
-	task := s.ask(s.spec.Scopes()[0], reservation.TaskReturnsWaiting, "sold_above_orders", numbers)
+	// Releases before 0.12.0 have stored such tasks.
+	task := s.ask(s.spec.Scopes()[0], reservation.TaskReturnsWaiting, "sold_above_orders", "sold 3, active orders 0, difference +3")
 	v.header.Set("Accept-Language", "zh-CN")
-	for _, path := range []string{s.versionPath(), fmt.Sprintf("/tasks/%d", task)} {
+	for path, want := range map[string]string{s.versionPath(): texts.Sample(numbers).ZH, fmt.Sprintf("/tasks/%d", task): "已售计数 3，有效订单 0，相差 +3"} {
 		page := v.page(path)
-		reads(t, page, "已售计数 3，有效订单 0，相差 +3")
+		reads(t, page, want)
 		if found := english(strings.ReplaceAll(page, s.spec.ActivityID, "10001")); found != nil {
 			t.Errorf("%s: %q", path, found)
 		}

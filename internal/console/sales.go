@@ -59,7 +59,7 @@ func (c *Console) readSales(ctx context.Context, from inspect.Sources, orders or
 		from.Snapshots = c.Daemon.Redis.SnapshotsWithin(ctx, pgstore.ScopesOf(from.Scopes), c.Patience)
 	}
 	from.Redis, from.Allocator, from.Config = c.Daemon.Redis, c.Daemon.Services.Allocator, c.Daemon.Config()
-	from.Rolled = c.rolledUnits(ctx, from)
+	from.Replaced = c.replacedRounds(ctx, from)
 	judging, cancel := c.withPatience(ctx)
 	defer cancel()
 	h := inspect.ReadStatusSummary(judging, from)

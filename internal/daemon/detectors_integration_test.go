@@ -21,8 +21,8 @@ import (
 func TestAFailingDetectorIsReportedAndStopsNothing(t *testing.T) {
 	t.Parallel()
 	for failing, kinds := range map[taskkind.Closer]struct{ refused, opened string }{
-		taskkind.StockRowWatch:  {reconcile.CheckOffersTooFew, taskkind.TaskAllRejected},
-		taskkind.RejectionWatch: {taskkind.TaskAllRejected, reconcile.CheckOffersTooFew},
+		taskkind.StockRowWatch:  {reconcile.CheckOffersTooMany, taskkind.TaskAllRejected},
+		taskkind.RejectionWatch: {taskkind.TaskAllRejected, reconcile.CheckOffersTooMany},
 	} {
 		t.Run(string(failing), func(t *testing.T) {
 			t.Parallel()
@@ -67,7 +67,7 @@ func TestAFailingStockRowDetectorRulesOutNoHarm(t *testing.T) {
 
 	s := newSale(t, stacktest.Shared(t))
 	s.exec(`UPDATE shop.stock SET sku_id = 'other'`)
-	s.exec(`ALTER TABLE seckill.manual_task ADD CHECK (kind <> '` + reconcile.CheckOffersTooFew + `')`)
+	s.exec(`ALTER TABLE seckill.manual_task ADD CHECK (kind <> '` + reconcile.CheckOffersTooMany + `')`)
 
 	wantAfterRestart := func(want string) {
 		t.Helper()

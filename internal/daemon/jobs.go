@@ -35,7 +35,7 @@ const (
 	JobEarlyRecovery  = worker.JobEarlyRecovery // acts on reservations before they expire, and measures the buyers' wait
 	JobTransfer       = "transfer"              // finishes transfers between buckets
 	JobRebalance      = "rebalance"             // plans transfers to sold-out buckets
-	JobReselling      = "returns"               // puts the units of cancelled orders on sale again
+	JobReselling      = "returns"               // follows the shop's stock, and resells cancelled orders
 	JobReconcileQuick = "reconcile-quick"       // compares numbers, and members where the numbers differ
 	JobReconcileDeep  = "reconcile-deep"        // compares all members
 	JobSales          = "sales"                 // follows the sales of the shop's own tool, and notes which closed buckets are drained
@@ -57,8 +57,6 @@ func OffBy(c config.Config, job string) string {
 	switch {
 	case job == JobRebalance && !c.Rebalance.Enabled:
 		return "rebalance.enabled is false"
-	case job == JobReselling && !c.Returns.Enabled:
-		return "returns.enabled is false"
 	case job == JobReconcileQuick && c.Reconcile.Quick == "":
 		return "reconcile.quick is empty"
 	case job == JobReconcileDeep && c.Reconcile.Deep == "":

@@ -47,10 +47,11 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 	if err := d.sanityChecks.Review(ctx); err != nil {
 		d.log.Warn("cannot tell whether a failed control passes now; its task stays open", "error", err)
 	}
-	if d.cfg.Returns.Enabled {
-		job := d.returnOnce(ctx)
-		v.Jobs, v.Incomplete = append(v.Jobs, job), v.Incomplete || job.Error != ""
-	}
+
+	followed := d.returnOnce(ctx)
+	v.Jobs = append(v.Jobs, followed)
+	v.Incomplete = v.Incomplete || followed.Error != ""
+
 	v = v.with(d.compareOnce(ctx))
 	d.saleReportsOnce(ctx)
 	return v

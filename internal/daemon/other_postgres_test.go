@@ -45,7 +45,8 @@ func (s *sale) decidesNothing(d *daemon.Daemon, waiting string) {
 	before := fmt.Sprint(s.hash(waiting), s.stock())
 	v := s.passes(d, 2)
 	for _, job := range v.Jobs {
-		if !strings.Contains(job.Error, "is not authoritative") {
+		asksFirst := job.Job != daemon.JobReselling // that job asks only once it has a unit to move
+		if asksFirst && !strings.Contains(job.Error, "is not authoritative") {
 			s.t.Errorf("job %s: %q, want it refused", job.Job, job.Error)
 		}
 	}

@@ -79,7 +79,6 @@ func TestAdviceIsSafe(t *testing.T) {
 		{"evidence_stuck", "broker_unreachable", "Identify the broker", "broker forget"},
 		{"evidence_stuck", "broker_missing", "Identify the broker", "consumer"},
 		{"evidence_stuck", "group_absent", "rocketmq.consumer_group", "broker forget"},
-		{"sold_mismatch", "above", "Do not change the counter", "number of active orders"},
 		{"sold_mismatch", "beyond_total", "Do not change the counter", "number of active orders"},
 		{"from_a_newer_release", "", "release that the daemon runs", "resolve"},
 	} {

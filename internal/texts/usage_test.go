@@ -99,6 +99,9 @@ func (u *usage) template(name string) error {
 	return err
 }
 
+// storedCauses are only in the tasks and findings of earlier releases, which must still display.
+var storedCauses = []string{"above", "sold_below_orders", "paid_after_roll", "shop_has_more", "followed_units_free"}
+
 func TestCatalogueAndCodeAgree(t *testing.T) {
 	all := texts.All()
 	u := &usage{t: t, literals: map[string]bool{}, phrases: all["phrases"]}
@@ -128,7 +131,7 @@ func TestCatalogueAndCodeAgree(t *testing.T) {
 			if file == "names" {
 				_, id, _ = strings.Cut(id, ".")
 			}
-			if !u.literals[id] {
+			if !u.literals[id] && !slices.Contains(storedCauses, id) {
 				t.Errorf("%s.yaml: nothing uses %s", file, id)
 			}
 		}

@@ -19,11 +19,11 @@ type SupplyKind string
 
 // The kinds of stock adjustments that keep Redis in line with the shop.
 const (
-	// Withheld units count as sold in the shop, without an active order. An addition puts them back.
+	// Withheld units are off sale because the shop lacks them. An addition restores them.
 	Withheld SupplyKind = "withheld"
-	// Followed units were added to the shop's total, or taken from it, by somebody else.
+	// Followed is stored by releases before 0.12.0. Such units count as withheld, or beyond those as added.
 	Followed SupplyKind = "followed"
-	// Carried units come from a rolled version, in which their orders were cancelled.
+	// Carried is stored by those releases too. Such units have moved between the quotas of a rolled version and a later one.
 	Carried SupplyKind = "carried"
 )
 
@@ -135,8 +135,6 @@ type SupplyRequest struct {
 	ID     string // tells a repetition from a new request
 	Actor  string
 	Reason string
-	// From, if not nil, is a rolled version of the SKU. The added units are those of its cancelled orders.
-	From *int64
 }
 
 // ErrSupplyRefused means that a stock adjustment was not begun. The error around it says why.
@@ -185,8 +183,6 @@ func (r SupplyRequest) check(b Books) error {
 	switch v := b.Version; {
 	case r.Units == 0 || r.Units <= -reservation.MaxNumber || r.Units >= reservation.MaxNumber-v.Total():
 		return refuseAdjustment("give at least 1 unit, and keep the total below 2^53")
-	case r.From != nil && r.Units < 0:
-		return refuseAdjustment("units of a rolled version can only be added")
 	case b.Difference() != 0:
 		return refuseAdjustment("the buckets have %d units and should have %d: "+mendTheSum, b.Initial(), b.Initial()-b.Difference())
 	}
@@ -279,9 +275,6 @@ func takeFromFullest(stocks []int64, keep int64) []int64 {
 func (r SupplyRequest) row(bucket, units int64) Transfer {
 	t := Request{Key: r.Key, Donor: bucket, Receiver: Shop, Amount: units, Reason: r.Reason, Actor: r.Actor}.transfer()
 	t.RequestID = r.ID
-	if r.From != nil {
-		t.Kind = Carried
-	}
 	if r.Units > 0 {
 		t.Donor, t.Receiver, t.Booked, t.State = Shop, bucket, units, Out
 	}

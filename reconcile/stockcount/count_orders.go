@@ -139,7 +139,7 @@ func (c *count) readSold(ctx context.Context, skus []*skuCount) error {
 		return err
 	}
 	for i, k := range skus {
-		k.takeChains(counters[i])
+		k.takeRows(counters[i])
 	}
 	return c.noteStockView(ctx, skus)
 }
@@ -148,7 +148,7 @@ func (c *count) readSold(ctx context.Context, skus []*skuCount) error {
 func (c *count) noteStockView(ctx context.Context, skus []*skuCount) error {
 	lacking := slices.DeleteFunc(slices.Clone(skus), func(k *skuCount) bool {
 		return !slices.ContainsFunc(k.Scopes, func(s *ScopeReading) bool {
-			_, has := k.SKU.Sold[s.Scope.Version]
+			_, has := k.SKU.evidence[s.Scope.Version].Rows[s.Scope.Version]
 			return !has
 		})
 	})
@@ -245,7 +245,6 @@ func (c *count) readInactive(ctx context.Context) {
 func (c *count) countUnplaced(k *skuCount, o Order) {
 	for _, v := range k.SKU.begun(o) {
 		k.add(v.Number, one(OrderUnknown)) // the version's counter of sold units may include it
-		k.unplaced[v.Number]++
 	}
 	if _, accepted := c.accepted[o.ReservationID]; accepted { // it is counted where Redis holds its unit
 		return

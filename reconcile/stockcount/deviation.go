@@ -58,7 +58,6 @@ type count struct {
 type skuCount struct {
 	Ask
 	byVersion map[int64]OrderCount // what was counted of each version
-	unplaced  map[int64]int64      // of each version's unknown orders, those that may belong to another
 	byScope   map[reservation.Scope]OrderCount
 	walk      OrderWalk // the orders that must be looked at one by one
 	toWalk    int64     // how many those are at most
@@ -167,13 +166,9 @@ func (c *Counter) newCount(asks []Ask, frozen Frozen) *count {
 		if a.Scopes = Readable(a.Scopes); len(a.Scopes) == 0 && !a.Unregistered {
 			continue
 		}
-		k := &skuCount{Ask: a, byVersion: map[int64]OrderCount{}, unplaced: map[int64]int64{}, byScope: map[reservation.Scope]OrderCount{}}
+		k := &skuCount{Ask: a, byVersion: map[int64]OrderCount{}, byScope: map[reservation.Scope]OrderCount{}}
 		k.walk = OrderWalk{ActivityID: a.SKU.SKU.ActivityID, SKUID: a.SKU.SKU.SKUID, Since: a.SKU.SKU.Since, CreatedSince: a.SKU.ordersSince, Limit: c.batch()}
-		switch {
-		case a.Unregistered:
-		case c.Sold:
-			k.walk.Versions = withChains(a.SKU.SKU, k.versions())
-		default:
+		if !a.Unregistered {
 			k.walk.Versions = k.versions()
 		}
 		once.skus = append(once.skus, k)

@@ -18,22 +18,13 @@ import (
 // out from what stands still: the version's units, less those of the orders in the snapshot of that row, less those
 // that nobody can buy. Undecided reservations and held buckets count as offered.
 type Offer struct {
-	Units       int64 // the allocation, with all stock adjustments
-	Corrections Corrections
-	Chain       ledger.Chain // of the version, from the snapshot of the orders
-	number      int64
+	ledger.Sale
+	LacksRow bool  // there is a stock view, and it has no row for the version
+	Unplaced int64 // orders that may be of this version
 
-	HasRow, LacksRow bool  // see [ledger.Chain.RowOf]; both are false without a stock view
-	Total, Sold      int64 // of its share of the row; for an operator, see [Offer.WholeRow]
-	Active           int64 // orders, with those of unknown status
-	Unknown          int64 // orders whose status the view does not map
-	Unplaced         int64 // orders that may be of this version
-
-	Idle    int64 // units that are unsold in closed buckets, or reserved for nobody
-	Holding int64 // units that cancelled orders keep in the other buckets
-	Moved   int64 // units of orders that staff have moved away, less the orders that they have moved here
-	// Unsteady means that a closed bucket changed while it was read, so that Idle may be too high.
-	Unsteady bool
+	Unasked, Revision int64 // see [Version]
+	Imported          bool
+	journalRows       int // of the bucket that has most
 
 	Buckets map[int64]BucketCount
 	Unread  error                         // why a bucket could not be counted; the sums above are then incomplete
@@ -48,62 +39,49 @@ type BucketCount struct {
 	Unheld                 int64 // the units that the journal gives it, less those that its orders hold
 }
 
-// Difference is the shop's counter minus its active orders.
-func (o Offer) Difference() int64 { return o.Sold - o.Active }
-
-// Facts returns what the ledger knows of the version.
-func (o Offer) Facts() ledger.Version {
-	facts := ledger.Version{Units: o.Units, Withheld: o.Corrections.Withheld, Followed: o.Corrections.Followed, Active: o.Active - o.Unknown, Unknown: o.Unknown}
-	if own := o.Chain.Find(o.number); own != nil {
-		facts.Successor = own.Successor
-		facts.WrittenOff = own.WrittenOff
-	}
-	if o.HasRow {
-		facts.Row = &ledger.Row{Total: o.Total, Sold: o.Sold, FreeOnly: o.Chain.ShowsFree()}
-	}
-	return facts
-}
-
-// Plan asks the ledger what follows from the reading. resells says that the units of cancelled orders are sold again.
-func (o Offer) Plan(resells bool, may ledger.Permission) ledger.Plan {
-	return o.sale().Plan(resells, may)
-}
-
-// Offered is [ledger.Sale.Offered].
-func (o Offer) Offered() int64 { return o.sale().Offered() }
-
-// LacksOnlyAFew is [ledger.Sale.LacksOnlyAFew].
-func (o Offer) LacksOnlyAFew() bool { return o.sale().LacksOnlyAFew() }
-
-// Addable is [ledger.Sale.Addable].
-func (o Offer) Addable(resells bool, requested int64) int64 {
-	return o.sale().Addable(resells, requested)
-}
-
-// WholeRow is the row as the shop's table has it.
-func (o Offer) WholeRow() ledger.Row { return o.Chain.WholeRow(o.number) }
-
-// CountsEarlierRounds reports whether the shop's counter may be above the orders merely because it includes earlier rounds.
-func (o Offer) CountsEarlierRounds() bool {
-	return o.Chain.EarlierSales() > 0 || (o.Chain.InheritsRow() && o.Difference() > 0)
-}
-
-// Evidence names the shop's numbers for a finding or an audit entry. It has no derived ones.
+// Evidence names the shop's numbers for a finding.
 func (o Offer) Evidence() map[string]any {
-	switch row := o.WholeRow(); {
-	case row.FreeOnly:
-		return map[string]any{"free": row.Free(), "active": o.Active}
-	case o.CountsEarlierRounds():
-		return map[string]any{"total": row.Total, "sold": row.Sold, "free": row.Free(), "active": o.Active, "active_in_version": o.Active}
-	default:
-		return map[string]any{"total": o.Total, "sold": o.Sold, "active": o.Active}
+	evidence := map[string]any{"active": o.Standing()}
+	if o.Row == nil {
+		return evidence
 	}
+
+	evidence["free"] = o.Free()
+	if !o.Row.FreeOnly {
+		evidence["total"] = o.Row.Total
+		evidence["sold"] = o.Row.Sold
+	}
+	return evidence
 }
 
-func (o Offer) sale() ledger.Sale {
-	return ledger.Sale{
-		Version: o.Facts(), Chain: o.Chain, Booked: o.Corrections.Difference, Idle: o.Idle, Holding: o.Holding, Moved: o.Moved, Unsteady: o.Unsteady,
+// A bucket allows [transfer.MostPerBucket] transfers and stock adjustments. The last ones are left to operators and to restoring.
+const (
+	// MaxUnasked is the number from which the daemon withholds only a few units by itself.
+	MaxUnasked = transfer.MostPerBucket * 8 / 10
+	// maxAutomatic is the number from which it withholds none, or a shortage that comes and goes would use up the rest.
+	maxAutomatic = transfer.MostPerBucket * 9 / 10
+)
+
+// MayWithhold reports whether so many further units can be withheld without an operator. followsDown is the setting.
+func (o Offer) MayWithhold(units int64, followsDown bool) bool {
+	if followsDown && !o.Imported && o.journalRows < MaxUnasked {
+		return true
 	}
+	return o.Few(o.Unasked+units) && o.journalRows < maxAutomatic
+}
+
+func maxRowsPerBucket(rows []transfer.Transfer) (highest int) {
+	counts := map[int64]int{}
+	for _, t := range rows {
+		counts[t.Donor]++
+		counts[t.Receiver]++
+	}
+
+	delete(counts, transfer.Shop)
+	for _, n := range counts {
+		highest = max(highest, n)
+	}
+	return highest
 }
 
 // ErrNoOffer means that a version cannot be set against the shop's row.
@@ -115,14 +93,14 @@ var ErrNoRow = fmt.Errorf("%w: seckill.stock_evidence does not show it, or its r
 // Check returns an [ErrNoOffer] unless the reading is complete enough to change the stock by it.
 func (o Offer) Check() error {
 	switch {
+	case o.Unplaced > 0:
+		return fmt.Errorf("%w: %d orders name no version: run `reconciler reconcile`", ErrNoOffer, o.Unplaced)
 	case o.Unknown > 0:
 		return fmt.Errorf("%w: %d orders have a status that seckill.order_evidence does not map: add it to the view", ErrNoOffer, o.Unknown)
 	case o.Unread != nil:
 		return fmt.Errorf("%w: %w", ErrNoOffer, o.Unread)
-	case !o.HasRow && len(o.Chain) < 2:
+	case o.LacksRow:
 		return ErrNoRow
-	case o.Unplaced > 0:
-		return fmt.Errorf("%w: %d orders name no version: run `reconciler reconcile`", ErrNoOffer, o.Unplaced)
 	default:
 		return nil
 	}
@@ -130,35 +108,26 @@ func (o Offer) Check() error {
 
 // Offer returns the offer of a version that has so many units. books may be empty if it has no transfers.
 func (k *SKUReading) Offer(v Version, units int64, books transfer.Books) Offer {
-	chain := k.Chain(v.Number)
-	_, hasRow := chain.RowOf(v.Number)
-	sold := k.Sold[v.Number]
-
+	facts, _ := k.Counted(v, units)
 	o := Offer{
-		number: v.Number, Units: units, Corrections: v.Booked, Chain: chain, HasRow: hasRow, LacksRow: !hasRow && k.StockView,
-		Total: sold.Counter.Total, Sold: sold.Counter.Sold, Buckets: map[int64]BucketCount{}, Records: k.Records,
+		Sale: ledger.Sale{Version: facts}, LacksRow: facts.Row == nil && k.StockView,
+		Unasked: v.Unasked, Revision: v.Revision, Imported: v.Imported, journalRows: maxRowsPerBucket(books.Version.Transfers),
+		Buckets: map[int64]BucketCount{}, Records: k.Records,
 	}
-	if own := o.Chain.Find(v.Number); own != nil {
-		own.Units = units
-	}
-	if o.Chain.ShowsFree() { // its share depends on the units
-		share := o.Chain.Shares().Find(v.Number).Row
-		o.Total = share.Total
-		o.Sold = share.Sold
-	}
-
 	if int64(len(v.Buckets)) != v.Count {
 		o.Unread = fmt.Errorf("%d of its %d buckets are registered", len(v.Buckets), v.Count)
 	}
-	var active int64
+
+	var inBuckets OrderCount
 	for _, b := range v.Buckets {
 		scope := k.SKU.Scope(v, b)
-		orders := k.Orders[scope]
-		active, o.Unknown = active+orders.Active, o.Unknown+orders.Unknown
-		o.Buckets[b.ID] = addBucket(&o, scope, k.ByName[scope], orders, books)
+		inBuckets = inBuckets.plus(k.Orders[scope])
+		o.Buckets[b.ID] = addBucket(&o, scope, k.ByName[scope], k.Orders[scope], books)
 		o.Unread = cmp.Or(o.Unread, o.Buckets[b.ID].Unread)
 	}
-	o.Active = max(active, sold.Orders.Active) + o.Unknown // the latter has those of unregistered buckets too
+
+	o.Active = max(o.Active, inBuckets.Active) // the former has those of unregistered buckets too
+	o.Unknown = inBuckets.Unknown              // without those of an unknown version
 	return o
 }
 
@@ -176,7 +145,8 @@ func addBucket(o *Offer, scope reservation.Scope, s *ScopeReading, orders OrderC
 	// The bucket may have been counted before that snapshot. Orders that were cancelled since still hold their units.
 	holding := max(s.Holding-s.Unknown+orders.Cancelled-s.Cancelled, 0)
 	undecided := max(s.Stock.Expiry-s.Met, 0)
-	o.Moved, o.Unplaced = o.Moved+s.Accepted, max(o.Unplaced, s.Unplaced.Orders)
+	o.Idle += s.Accepted
+	o.Unplaced = max(o.Unplaced, s.Unplaced.Orders)
 	if s.Closed() {
 		o.Idle += max(due-active-s.Accepted-undecided, 0)
 		o.Unsteady = o.Unsteady || s.Moved
@@ -259,9 +229,9 @@ func (c *Counter) Offers(ctx context.Context, asks ...OfferAsk) ([]Offer, error)
 		counts[i] = count
 	}
 	var offers []Offer
-	for page := range Pages(counts, offersAtOnce, func(o offerCount) int64 { return Facts(o.version).Units }) {
+	for page := range Pages(counts, offersAtOnce, func(o offerCount) int64 { return o.version.Units() }) {
 		for i, k := range c.countPage(ctx, page) {
-			offers = append(offers, k.Offer(page[i].version, Facts(page[i].version).Units, page[i].Books))
+			offers = append(offers, k.Offer(page[i].version, page[i].version.Units(), page[i].Books))
 		}
 	}
 	return offers, nil

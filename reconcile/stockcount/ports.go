@@ -39,26 +39,18 @@ type Version struct {
 	EndsAt    time.Time // zero: not known
 	Buckets   []reservation.Bucket
 
-	Booked    Corrections
-	Successor int64         // the version that a roll has begun after it; 0: none
-	Kept      *int64        // the units that the roll left with it; nil until the successor has the others
-	Layout    ledger.Layout // as recorded for that roll
-	Journal   JournalSums
+	Imported bool // the shop's own tool has made it
 
-	RowServedEarlier bool // see [ledger.Version]
+	Withheld int64 // see [ledger.Version]
+	Unasked  int64 // the part of them that no operator has agreed to
+	Revision int64 // counts the changes of both
+
+	Successor int64  // the version that a roll has begun after it; 0: none
+	Kept      *int64 // the units that the roll left with it; nil until the successor has the others
+
+	// RowServedEarlier means that the shop has one row for the SKU, and that the SKU had a version before this one.
+	RowServedEarlier bool
 }
-
-// Corrections is what registry and journal hold about a version's differences to the shop.
-type Corrections struct {
-	Difference int64 // the shop's counter minus the active orders
-	Withheld   int64 // units that supplies of this kind have taken out of Redis, less those put back
-	Offset     int64 // what the shop's total should have beyond Redis's units and the withheld ones
-	Revision   int64 // counts the stock corrections
-	Followed   int64 // units that were taken out to follow the shop's total, and are not offered again yet
-}
-
-// JournalSums are further sums of a version's stock changes, which only the ledger reads: see [ledger.Version].
-type JournalSums struct{ WrittenOff, RepaidInRow, Gave, LeftOut int64 }
 
 // Scope names one of the SKU's buckets.
 func (k SKU) Scope(v Version, b reservation.Bucket) reservation.Scope {
@@ -156,12 +148,6 @@ type Orders interface {
 	Freeze(ctx context.Context) (Frozen, error)
 }
 
-// LayoutClearer is an optional part of [Orders].
-type LayoutClearer interface {
-	// ClearLayouts makes the stock layout of each version's roll unknown, if it is still the given one.
-	ClearLayouts(ctx context.Context, contradicted map[reservation.VersionID]ledger.Layout) error
-}
-
 // Frozen is a snapshot of the orders. It is not safe for concurrent use. Several rows of one reservation count
 // once, as active if any of them is.
 type Frozen interface {
@@ -241,14 +227,10 @@ type Authority interface {
 	Decides(ctx context.Context, scopes []reservation.Scope) (unknown []error, err error)
 }
 
-// SoldCounter is a row of seckill.stock_evidence: the shop's own counter, which it changes in the transaction
-// that creates an order.
+// SoldCounter is a version's row of seckill.stock_evidence, which the shop changes in the transaction that creates an order.
 type SoldCounter struct {
 	Version int64
-	Total   int64
-	Sold    int64
-	// FreeOnly means that the view shows only the free units. They are then in Total, and Sold is 0.
-	FreeOnly bool
+	ledger.Row
 }
 
 // Members reads what a reservation has in Redis besides its hash.

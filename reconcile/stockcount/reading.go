@@ -36,23 +36,20 @@ type SKUReading struct {
 	fittingRounds map[int64]bool // see [SKUReading.ordersFit]
 
 	// Orders has the orders of each scope of the counted versions, also where Redis has nothing to set against them.
-	// They are of the same snapshot as Sold.
+	// They are of the same snapshot as the stock rows.
 	Orders map[reservation.Scope]OrderCount
 
-	Sold      map[int64]SoldReading // by version, where stock_evidence has a row
-	StockView bool                  // stock_evidence exists; set only if a counted version has no row there
-
-	chains map[int64]ledger.Chain // by version
+	evidence  map[int64]ledger.Evidence // of the snapshot in which each version was last counted
+	StockView bool                      // stock_evidence exists; set only if a counted version has no row there
 
 	wanted  []string                      // reservations whose records each count reads
-	Records map[string]reservation.Record // theirs, of the same snapshot as Sold
+	Records map[string]reservation.Record // theirs, of the same snapshot as the stock rows
 }
 
 // NewReading returns a reading without scopes.
 func NewReading(sku SKU) *SKUReading {
 	return &SKUReading{
-		SKU: sku, ByName: map[reservation.Scope]*ScopeReading{}, Orders: map[reservation.Scope]OrderCount{}, Sold: map[int64]SoldReading{},
-		chains: map[int64]ledger.Chain{},
+		SKU: sku, ByName: map[reservation.Scope]*ScopeReading{}, Orders: map[reservation.Scope]OrderCount{}, evidence: map[int64]ledger.Evidence{},
 	}
 }
 
@@ -63,12 +60,6 @@ func (k *SKUReading) Add(s *ScopeReading) { k.Scopes, k.ByName[s.Scope] = append
 // compared.
 func (k *SKUReading) FailUnregistered(source string, err error) {
 	k.UnregisteredUnread = cmp.Or(k.UnregisteredUnread, Failure{source, err.Error()})
-}
-
-// SoldReading is a version's counter and its orders, from one snapshot.
-type SoldReading struct {
-	Counter SoldCounter
-	Orders  OrderCount
 }
 
 // ScopeReading is what one round read of a scope.
@@ -108,9 +99,10 @@ type ScopeReading struct {
 
 	SoldCompared bool // the counter of the version's sold units was there
 	FreeOnly     bool // the stock view showed the free units instead
-	Covered      bool // its version was rolled, and the SKU has a unit for each of its orders
 
-	Stranded *int64 // of a rolled version: see [ledger.Version.Stranded]
+	// Stranded is how many units the cancelled orders of a rolled version can still hold. Redis may show more, because
+	// a unit that has moved to a later version keeps its reservation.
+	Stranded *int64
 }
 
 // Fail makes the scope incomplete. It keeps the first reason of each source, as one line.

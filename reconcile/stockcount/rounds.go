@@ -17,8 +17,8 @@ type skuRounds struct {
 	rounds ledger.Rounds
 }
 
-// Rounds returns the rounds of each given version's SKU, with their orders and the stock row of one snapshot. It leaves out
-// a version, and counts nothing for it, unless a later round on the same row has replaced it. It reads nothing from Redis.
+// Rounds returns the rounds of each retained version's SKU, with their orders and stock rows of one snapshot. It reads nothing
+// from Redis.
 func (c *Counter) Rounds(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ledger.Rounds, error) {
 	return c.EstimatedRounds(ctx, versions, func(SKU, ledger.Rounds) *ledger.Evidence { return nil })
 }
@@ -46,11 +46,11 @@ func (c *Counter) EstimatedRounds(
 	var toCount []skuRounds
 	for _, sku := range skus {
 		k := skuRounds{sku, roundsOf(sku)}
-		replaced := slices.DeleteFunc(k.replacedVersions(), func(id reservation.VersionID) bool { return !wanted[id] })
-		for _, id := range replaced {
+		asked := slices.DeleteFunc(k.versions(), func(id reservation.VersionID) bool { return !wanted[id] })
+		for _, id := range asked {
 			found[id] = k.rounds
 		}
-		if len(replaced) == 0 {
+		if len(asked) == 0 {
 			continue
 		}
 
@@ -70,78 +70,27 @@ func (c *Counter) EstimatedRounds(
 	return found, nil
 }
 
-// Chains returns the chain of each retained version among the given ones, with the orders and rows of one snapshot. It reads
-// nothing from Redis.
-func (c *Counter) Chains(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ledger.Chain, error) {
-	if len(versions) == 0 {
-		return nil, nil
-	}
-
-	covering := Covering(versions)
-	skus, err := c.Registry.SKUs(ctx, covering.ActivityID, covering.SKUID)
-	if err != nil {
-		return nil, err
-	}
-
-	wanted := map[reservation.VersionID]bool{}
-	for _, id := range versions {
-		wanted[id] = true
-	}
-
-	var ids []reservation.VersionID
-	var toCount []skuRounds
-	for _, sku := range skus {
-		for _, v := range sku.Versions {
-			if id := (reservation.VersionID{ActivityID: sku.ActivityID, SKUID: sku.SKUID, Version: v.Number}); wanted[id] {
-				ids = append(ids, id)
-				toCount = append(toCount, skuRounds{sku, ledger.Rounds{{Chain: chainOf(sku, v.Number)}}})
-			}
-		}
-	}
-
-	for page := range Pages(toCount, roundsAtOnce, skuRounds.units) {
-		if err := c.countRounds(ctx, page); err != nil {
-			return nil, err
-		}
-	}
-
-	chains := make(map[reservation.VersionID]ledger.Chain, len(ids))
-	for i, id := range ids {
-		chains[id] = toCount[i].rounds.Current().Chain
-	}
-
-	return chains, nil
-}
-
-// roundsOf returns a SKU's retained rounds without orders and rows, or nil unless they share a row.
+// roundsOf returns a SKU's retained rounds without orders and rows.
 func roundsOf(sku SKU) (rounds ledger.Rounds) {
 	for _, v := range sku.Versions {
-		if !v.over() && v.Kept == nil {
-			rounds = append(rounds, ledger.Round{Chain: chainOf(sku, v.Number)})
+		if !v.over() {
+			rounds = append(rounds, ledger.Round{Version: Facts(v)})
 		}
 	}
-
-	if len(rounds) < 2 || !rounds.Current().Chain[0].RowServedEarlier {
-		return nil
-	}
-
 	return rounds
 }
 
-func (k skuRounds) replacedVersions() (ids []reservation.VersionID) {
-	for _, round := range k.rounds.Replaced() {
-		for _, v := range round.Chain {
-			ids = append(ids, reservation.VersionID{ActivityID: k.sku.ActivityID, SKUID: k.sku.SKUID, Version: v.Number})
-		}
+func (k skuRounds) versions() (ids []reservation.VersionID) {
+	for _, round := range k.rounds {
+		ids = append(ids, reservation.VersionID{ActivityID: k.sku.ActivityID, SKUID: k.sku.SKUID, Version: round.Number})
 	}
-
 	return ids
 }
 
 // units estimates the SKU's orders before they are counted.
 func (k skuRounds) units() (units int64) {
 	for _, round := range k.rounds {
-		units += round.Quota()
+		units += round.Quota
 	}
 
 	return units
@@ -174,7 +123,7 @@ func (c *Counter) countRounds(ctx context.Context, page []skuRounds) error {
 	}
 
 	for i, k := range page {
-		e := ledger.Evidence{Rows: rowsOf(counters[i]), Orders: map[int64]ledger.Orders{}}
+		e := ledger.Evidence{Rows: retainedRows(k.sku, counters[i])}
 		for _, n := range counts[i] {
 			e.Count(n.Version, n.orders())
 		}

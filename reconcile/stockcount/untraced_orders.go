@@ -111,7 +111,7 @@ func (k *SKUReading) ordersFit(ctx context.Context, evidence RoundEvidence, roun
 	if k.fittingRounds == nil {
 		k.fittingRounds = map[int64]bool{}
 	}
-	k.fittingRounds[round.Number] = orders <= Facts(round).Granted()
+	k.fittingRounds[round.Number] = orders <= Facts(round).Quota
 
 	return k.fittingRounds[round.Number], nil
 }

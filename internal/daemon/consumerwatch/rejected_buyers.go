@@ -288,7 +288,7 @@ func (d *Detector) unexplained(ctx context.Context, id string, rejections []reje
 		versions[r.Scope.VersionID()] = true
 	}
 
-	rows, err := d.Postgres.WatchedCounters(ctx, slices.Collect(maps.Keys(versions)))
+	stocks, err := d.Postgres.Stocks(ctx, slices.Collect(maps.Keys(versions)))
 	if err != nil {
 		return nil, err
 	}
@@ -303,7 +303,7 @@ func (d *Detector) unexplained(ctx context.Context, id string, rejections []reje
 	}
 
 	return slices.DeleteFunc(rejections, func(r rejection) bool {
-		row, hasRow := rows[r.Scope.VersionID()]
-		return !buyers[buyerOf(r)] || (hasRow && row.Sold >= row.Total)
+		stock := stocks[r.Scope.VersionID()]
+		return !buyers[buyerOf(r)] || (stock.HasRow && stock.Row.Unsold() <= stock.Overdraft)
 	}), nil
 }

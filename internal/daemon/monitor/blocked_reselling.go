@@ -105,10 +105,13 @@ func (b *blockedReselling) addInherited(sums map[pgstore.BlockedReselling]pgstor
 	b.inherited = kept
 }
 
+// unitsBySale leaves out the orders without room, since their units are not meant to be on sale.
 func unitsBySale(blocked []pgstore.BlockedReselling) map[reservation.VersionID]int64 {
 	units := map[reservation.VersionID]int64{}
 	for _, b := range blocked {
-		units[b.Sale] += int64(b.Units)
+		if b.Reason != string(reselling.ReasonShopHasFewer) {
+			units[b.Sale] += int64(b.Units)
+		}
 	}
 	return units
 }

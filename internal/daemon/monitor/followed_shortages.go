@@ -3,7 +3,6 @@ package monitor
 import (
 	"time"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -34,9 +33,9 @@ func observeFollowing(
 }
 
 // excuses reports whether a sale's shortage needs no operator: Redis has followed it lately, and the next buyer gets a unit.
-func (f followedShortage) excuses(s *saleStock, shortage int64, policy config.Stock, now time.Time) bool {
-	// A larger shortage waits for an operator, even while write-offs take a few units off sale.
-	mayFollow := policy.Follow == config.FollowDown || ledger.MayCorrectAutomatically(shortage, 0, s.granted)
+func (f followedShortage) excuses(s *saleStock, shortage int64, followsDown bool, now time.Time) bool {
+	// A larger shortage waits for an operator, even while the daemon withholds a few units.
+	mayFollow := followsDown || ledger.Version{Quota: s.granted}.Few(shortage)
 
 	return mayFollow && s.shop.Total > s.shop.Sold && !lasted(f.roseAt, now, pgstore.UnitPatience)
 }

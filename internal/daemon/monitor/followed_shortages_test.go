@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -36,14 +35,14 @@ func TestOnlyAShortageThatRedisKeepsFollowingIsExcused(t *testing.T) {
 			following = observeFollowing(following, map[reservation.VersionID]*saleStock{id: sale}, now)
 		}
 
-		if got := following[id].excuses(sale, 80, config.Stock{Follow: config.FollowDown}, now); got != c.excused {
+		if got := following[id].excuses(sale, 80, true, now); got != c.excused {
 			t.Errorf("%s: excused is %t", name, got)
 		}
 	}
 }
 
-// The daemon has just written off a unit, and may not follow the shop down.
-func TestASmallWriteOffExcusesNoLargeShortage(t *testing.T) {
+// The daemon has just withheld a unit, and may not follow the shop down.
+func TestAFewWithheldUnitsExcuseNoLargeShortage(t *testing.T) {
 	t.Parallel()
 
 	for _, c := range []struct {
@@ -56,7 +55,7 @@ func TestASmallWriteOffExcusesNoLargeShortage(t *testing.T) {
 		now := time.Now()
 		following := followedShortage{takenOff: 1, roseAt: now}
 
-		if got := following.excuses(sale, c.shortage, config.Default().Stock, now); got != c.excused {
+		if got := following.excuses(sale, c.shortage, false, now); got != c.excused {
 			t.Errorf("%+v: excused is %t", c, got)
 		}
 	}

@@ -25,13 +25,11 @@ import (
 const ImpactInterval = 20 * time.Second
 
 // stockWatch compares Redis with the shop's stock. It deliberately shares no rule with the jobs that keep the two
-// consistent, so that it also detects their mistakes. Only the leftovers of rolled versions come from the ledger.
+// consistent, so that it also detects their mistakes.
 type stockWatch struct {
 	stranded  map[reservation.VersionID]*strandedUnits
 	lacking   condition.Tracker[reservation.VersionID] // Redis offers more than the shop has free
 	following map[reservation.VersionID]followedShortage
-
-	leftovers leftoverWatch
 
 	withoutRow []reservation.VersionID // as of the last successful [Monitor.watchStockRows], or inherited
 
@@ -61,12 +59,27 @@ type saleStock struct {
 
 	closed map[int64]int64 // the holders of each closed bucket. There a cancelled order keeps its unit
 
-	shop    pgstore.ShopCounter
+	shop    shopCounter
 	visible bool // the shop's counter is visible
 
+	isLaterRound   bool  // the SKU has an earlier version
 	resellingStale bool  // reselling is enabled, but its job has not run recently
 	accepted       bool  // an operator has accepted that the numbers do not add up
 	blocked        int64 // cancelled orders whose reselling is blocked and firing
+}
+
+// shopCounter is a stock row as a total and the units sold of it. A row that shows its free units has sold none.
+type shopCounter struct {
+	Total, Sold int64
+	FreeOnly    bool
+}
+
+func counterOf(stock pgstore.VersionStock) shopCounter {
+	if stock.Row.HasFree {
+		return shopCounter{Total: max(stock.Row.Free, 0), FreeOnly: true}
+	}
+
+	return shopCounter{Total: stock.Row.Total - stock.Overdraft, Sold: stock.Row.Sold}
 }
 
 // stranded returns how many units the shop has free but no buyer can get, given the number sold.
@@ -155,6 +168,8 @@ func (m *Monitor) recordStock(ctx context.Context, registered []pgstore.Register
 		return err
 	}
 
+	markLaterRounds(sales, registered)
+
 	rowsErr := schedule.Detect(ctx, taskkind.StockRowWatch, func(ctx context.Context) error { return m.watchStockRows(ctx, registered, on, sales) })
 	for _, id := range m.impacts.withoutRow {
 		if sale := sales[id]; sale != nil {
@@ -170,18 +185,21 @@ func (m *Monitor) recordStock(ctx context.Context, registered []pgstore.Register
 		return errors.Join(err, rowsErr)
 	}
 
-	// A failed count fails the job, but must not discard the other measurements.
-	leftovers, leftoversErr := m.readLeftovers(ctx, registered, sales)
-	if leftoversErr == nil {
-		m.impacts.leftovers.observe(leftovers, time.Now(), m.unsoldWindow())
-	}
-	impacts.Unsold = m.impacts.leftovers.addTo(impacts.Unsold)
-
 	m.impacts.mu.Lock()
 	m.impacts.stored = impacts
 	m.impacts.mu.Unlock()
 
-	return errors.Join(m.stores.Postgres.NoteStockImpact(ctx, impacts), rowsErr, leftoversErr)
+	return errors.Join(m.stores.Postgres.NoteStockImpact(ctx, impacts), rowsErr)
+}
+
+func markLaterRounds(sales map[reservation.VersionID]*saleStock, registered []pgstore.RegisteredScope) {
+	for _, sku := range pgstore.StocksOf(registered) {
+		for _, r := range sku.Scopes {
+			if s := sales[r.Scope.VersionID()]; s != nil {
+				s.isLaterRound = r.Scope.Version > sku.Scopes[0].Scope.Version
+			}
+		}
+	}
 }
 
 // sumBuckets omits versions with no open bucket or with an unreadable one. The status summary reports those.
@@ -214,12 +232,7 @@ func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScop
 	if err := m.readUndecided(ctx, scopes, snapshots, sales); err != nil {
 		return nil, err
 	}
-	ids := slices.Collect(maps.Keys(sales))
-	counters, err := store.ShopCounters(ctx, ids)
-	if err != nil {
-		return nil, err
-	}
-	taken, err := store.TakenOffSale(ctx, ids)
+	stocks, err := store.Stocks(ctx, slices.Collect(maps.Keys(sales)))
 	if err != nil {
 		return nil, err
 	}
@@ -227,10 +240,13 @@ func (m *Monitor) readStock(ctx context.Context, scopes []pgstore.RegisteredScop
 	m.impacts.mu.Lock()
 	defer m.impacts.mu.Unlock()
 	for id, s := range sales {
-		s.shop, s.visible = counters[id]
+		s.shop = counterOf(stocks[id])
+		s.visible = stocks[id].HasRow
 		s.blocked = m.impacts.blocked[id]
-		s.takenOff = taken[id]
-		s.granted, s.overdue, s.holders = s.granted+taken[id], max(s.overdue, m.impacts.expired[id]), s.holders-s.blocked
+		s.takenOff = stocks[id].Withheld
+		s.granted += s.takenOff
+		s.overdue = max(s.overdue, m.impacts.expired[id])
+		s.holders -= s.blocked
 	}
 	for _, a := range accepted {
 		if id := a.Scope.VersionID(); sales[id] != nil {
@@ -329,12 +345,7 @@ func (m *Monitor) unsoldUnits(ctx context.Context, sales map[reservation.Version
 
 // unsoldWindow is the time within which the jobs put a free unit on sale.
 func (m *Monitor) unsoldWindow() time.Duration {
-	window := max(worker.LongWait, 3*m.cfg.Fencer.Every)
-	if returns := m.cfg.Returns; returns.Enabled {
-		window = max(window, returns.Grace+3*returns.Every)
-	}
-
-	return window
+	return max(worker.LongWait, 3*m.cfg.Fencer.Every, m.cfg.Returns.Grace+3*m.cfg.Returns.Every)
 }
 
 func (m *Monitor) noteStaleReselling(sales map[reservation.VersionID]*saleStock, now time.Time) {
@@ -347,7 +358,7 @@ func (m *Monitor) noteStaleReselling(sales map[reservation.VersionID]*saleStock,
 	}
 }
 
-// divideRows takes earlier versions out of the rows that they share. After a roll at 60 of 100 sold, the new version's
+// divideRows takes other sales out of the rows that they share. After a roll at 60 of 100 sold, the new version's
 // 40 units must be compared with 0 sold, not 60. That counts orders, so it skips rows whose free units all reach buyers.
 func (m *Monitor) divideRows(ctx context.Context, sales map[reservation.VersionID]*saleStock) error {
 	var suspects []reservation.VersionID
@@ -357,10 +368,16 @@ func (m *Monitor) divideRows(ctx context.Context, sales map[reservation.VersionI
 		}
 	}
 
-	shares, err := m.stores.Postgres.RowShares(ctx, suspects)
-	for id, share := range shares {
-		sales[id].shop.Total = share.Total
-		sales[id].shop.Sold = share.Sold
+	if len(suspects) == 0 {
+		return nil
+	}
+
+	counted, err := m.stores.Postgres.CountedStocks(ctx, suspects)
+	for id, v := range counted {
+		if v.Row != nil {
+			sales[id].shop.Total = v.Active + max(v.Free(), 0)
+			sales[id].shop.Sold = v.Active
+		}
 	}
 
 	return err
@@ -372,7 +389,7 @@ func (s *saleStock) needsShare() bool {
 	case s.shop.Total-s.shop.Sold <= s.forBuyers():
 		return false
 	case !s.shop.FreeOnly:
-		return s.shop.Sold > 0
+		return s.shop.Sold > s.holders || (s.shop.Sold > 0 && s.isLaterRound)
 	case s.resellingStale: // any holder may be a cancelled order, and no job reports it
 		return s.granted > s.forBuyers()
 	default:
@@ -454,7 +471,7 @@ func (m *Monitor) lackingUnits(ctx context.Context, scopes []pgstore.RegisteredS
 	m.impacts.lacking = m.impacts.lacking.Next(condition.Rule{For: pgstore.UnitPatience - jitterAllowance}, now, values, condition.False)
 	m.impacts.following = observeFollowing(m.impacts.following, sales, now)
 	for id, status := range m.impacts.lacking {
-		if status.State == condition.Firing && !m.impacts.following[id].excuses(sales[id], excess[id], m.cfg.Stock, now) {
+		if status.State == condition.Firing && !m.impacts.following[id].excuses(sales[id], excess[id], m.cfg.FollowsDown(), now) {
 			impacts = append(impacts, pgstore.SaleImpact{Sale: id, Units: excess[id], Lasted: now.Sub(status.ActiveAt)})
 		}
 	}

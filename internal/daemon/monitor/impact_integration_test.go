@@ -47,9 +47,9 @@ func TestEarlierVersionsHideNoStrandedUnits(t *testing.T) {
 	check := func(when string) {
 		for _, c := range []struct{ total, available, want int64 }{{10, 4, 0}, {10, 1, 3}, {50, 4, 0}, {50, 1, 3}, {7, 1, 0}} {
 			saletest.Exec(t, db, `UPDATE shop.inventory SET total = $1`, c.total)
-			sale := &saleStock{granted: 4, available: c.available, visible: true, shop: pgstore.ShopCounter{Total: c.total, Sold: 6}}
+			sale := &saleStock{granted: 4, available: c.available, visible: true, shop: shopCounter{Total: c.total, Sold: 6}}
 			if freeOnly {
-				sale.shop = pgstore.ShopCounter{Total: c.total - 6, FreeOnly: true}
+				sale.shop = shopCounter{Total: c.total - 6, FreeOnly: true}
 			}
 			m := &Monitor{stores: &stores.Stores{Postgres: store}}
 
@@ -69,7 +69,7 @@ func TestEarlierVersionsHideNoStrandedUnits(t *testing.T) {
 
 	check("in a second round")
 
-	saletest.Exec(t, db, `UPDATE seckill.scope_allocation SET successor = $1, moved_at = now(), stock_layout = 'shared' WHERE activity_version < $1`, next.Version)
+	saletest.Exec(t, db, `UPDATE seckill.scope_allocation SET successor = $1, moved_at = now() WHERE activity_version < $1`, next.Version)
 	check("after a roll")
 
 	saletest.Exec(t, db, `DROP VIEW seckill.stock_evidence;

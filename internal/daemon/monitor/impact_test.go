@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -43,7 +42,7 @@ func TestALoweredTotalHidesNoOverdueUnitThatTheShopHas(t *testing.T) {
 		"nothing is overdue":          {0, 0, 4, 0},
 		"the daemon has withheld all": {0, 0, 0, 0},
 	} {
-		s := saleStock{granted: 20, undecided: c.undecided, overdue: c.overdue, visible: true, shop: pgstore.ShopCounter{Total: 10, Sold: c.shopSold}}
+		s := saleStock{granted: 20, undecided: c.undecided, overdue: c.overdue, visible: true, shop: shopCounter{Total: 10, Sold: c.shopSold}}
 		if got := s.stranded(16); got != c.want {
 			t.Errorf("%s: %d units are stranded, want %d", name, got, c.want)
 		}
@@ -76,7 +75,7 @@ func TestAHealthySaleWithASurplusCostsNoOrderCount(t *testing.T) {
 	} {
 		c.sale.granted = 10
 		c.sale.available = 4
-		c.sale.shop = pgstore.ShopCounter{Total: 500, FreeOnly: true}
+		c.sale.shop = shopCounter{Total: 500, FreeOnly: true}
 
 		if got := c.sale.needsShare(); got != c.counts {
 			t.Errorf("%s: the orders are counted: %t", name, got)

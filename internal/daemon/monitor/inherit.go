@@ -58,12 +58,7 @@ func (w *stockWatch) inherit(stored pgstore.StockImpact, now time.Time) {
 		unwatched: condition.Tracker[reservation.VersionID]{}, expired: map[reservation.VersionID]int64{},
 	}
 	for _, h := range stored.Unsold {
-		if h.Leftover > 0 {
-			w.leftovers.stalled = append(w.leftovers.stalled, h)
-		}
-		if h.Units > h.Leftover {
-			w.stranded[h.Sale] = &strandedUnits{since: now.Add(-h.Lasted), inherited: true}
-		}
+		w.stranded[h.Sale] = &strandedUnits{since: now.Add(-h.Lasted), inherited: true}
 		w.expired[h.Sale] = h.Expired
 	}
 	for _, h := range stored.Lacking {

@@ -34,7 +34,7 @@ func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.Regis
 		return err
 	}
 
-	findings := pgstore.Findings{Reason: "over: the stock row exists, or the SKU is no longer selling"}
+	findings := pgstore.Findings{Reason: "over: the check of the stock rows no longer finds it"}
 	if !slices.ContainsFunc(on.Snapshots, redisstore.Snapshot.Unreachable) { // an unread sale may still be selling
 		findings.Covers = pgstore.Everything
 	}
@@ -43,7 +43,7 @@ func (m *Monitor) watchStockRows(ctx context.Context, registered []pgstore.Regis
 		byTag[id.Scope(0).Tag()] = id
 	}
 	for _, tag := range slices.Sorted(maps.Keys(byTag)) {
-		findings.Firing = append(findings.Firing, reservation.TaskReport{Kind: reconcile.CheckOffersTooFew, Scope: tag, Cause: reconcile.CauseNoStockRow, Count: 1})
+		findings.Firing = append(findings.Firing, reservation.TaskReport{Kind: reconcile.CheckOffersTooMany, Scope: tag, Cause: reconcile.CauseNoStockRow, Count: 1})
 	}
 
 	reported, err := evaluation.Report(ctx, findings)

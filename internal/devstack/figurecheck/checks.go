@@ -41,16 +41,20 @@ func (c *checker) checkBuyers(where string, shown figures) {
 func (c *checker) checkUnits(where string, shown figures, n count) {
 	const held = "Held by cancelled orders"
 	truth := n.inSaleReport()
-	if _, known := shown[held]; !known && c.LostUnstored && n.held() > 0 {
+	if _, known := shown[held]; !known && c.LostUnstored && n.held()+n.addedAgain > 0 {
 		delete(truth, held)
 		delete(truth, "Unexplained units")
+
+		// The report cannot know that the added units were among the held ones.
+		truth["Withdrawn"] = 0
+		truth["Total"] += n.addedAgain
 	}
 	c.want(where, shown, truth)
 }
 
 func (c count) inSaleReport() map[string]int64 {
 	return map[string]int64{
-		"Offered": c.opened, "Added": c.total - c.opened, "Withdrawn": 0, "Total": c.total,
+		"Offered": c.opened, "Added": c.added(), "Withdrawn": c.addedAgain, "Total": c.total,
 		"Sold": c.sold, "Held by cancelled orders": c.held(), "Held for waiting buyers": 0, "Available": c.available, "Unexplained units": 0,
 		"Ordered": c.sold, "Ordered and cancelled": c.cancelled,
 	}
@@ -78,7 +82,7 @@ func (c *checker) checkTimeline(where string, p page, table figures) {
 		}
 	}
 	before := len(c.differences)
-	c.want(where, shown, map[string]int64{"Offered": c.all.opened, "created": c.all.opened, "Added": c.all.total - c.all.opened, "Withdrawn": 0})
+	c.want(where, shown, map[string]int64{"Offered": c.all.opened, "created": c.all.opened, "Added": c.all.added(), "Withdrawn": 0})
 	if _, known := table[toldQueued]; known {
 		c.want(where, shown, map[string]int64{"Refused by the shop": table["Refused by the shop"], "Released": table["Released"]})
 	} else {

@@ -22,6 +22,9 @@ type Shop struct {
 	ActivityID string
 	Opened     map[string]int64 // by SKU: the units that it opened with
 	OnSale     map[string]int64 // by SKU: the units that buyers can still get, or could at the end
+	// AddedAgain is, by SKU, the units of a rolled version's cancelled orders that an operator has added to a later one.
+	// Each counts as withdrawn from the old version, and as added.
+	AddedAgain map[string]int64
 	Ended      bool
 	Clicks     []answercheck.Click
 	Refused    int64 // reservations that the shop's consumer refused
@@ -44,8 +47,11 @@ type Product struct {
 
 // count is the truth about a SKU, or about all of them.
 type count struct {
-	opened, total, sold, paid, cancelled, available int64
+	opened, total, sold, paid, cancelled, available, addedAgain int64
 }
+
+// added is the units that operators have added.
+func (c count) added() int64 { return c.total - c.opened + c.addedAgain }
 
 // held is the units of cancelled orders that nobody can buy.
 func (c count) held() int64 { return c.total - c.sold - c.available }
@@ -105,8 +111,9 @@ func (c *checker) countShop(ctx context.Context) error {
 		if c.Ended { // a late payment may since have used a unit that was left
 			n.available = min(n.available, n.total-n.sold)
 		}
+		n.addedAgain = c.AddedAgain[sku]
 		a := c.all
-		c.skus[sku], c.all = n, count{a.opened + n.opened, a.total + n.total, a.sold + n.sold, a.paid + n.paid, a.cancelled + n.cancelled, a.available + n.available}
+		c.skus[sku], c.all = n, count{a.opened + n.opened, a.total + n.total, a.sold + n.sold, a.paid + n.paid, a.cancelled + n.cancelled, a.available + n.available, a.addedAgain + n.addedAgain}
 		return nil
 	})
 	if err != nil {

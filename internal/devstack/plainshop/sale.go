@@ -24,14 +24,19 @@ func (s *Shop) CreateSale(sku string, units, buckets int) {
 		"--total", strconv.Itoa(units), "--buckets", strconv.Itoa(buckets), "--starts", "now", "--ends", "+2h")
 }
 
-// Roll takes the activity to its next version, in the steps of docs/operate/rolls.md. A daemon must be running.
+// Roll takes the activity to its next version. A daemon must be running.
 func (s *Shop) Roll(buckets int) {
 	s.tb.Helper()
 
-	roll := []string{"scope", "roll", "--activity", Activity, "--buckets", strconv.Itoa(buckets), "--reason", "another bucket count", "--yes"}
+	s.Run("scope", "roll", "--activity", Activity, "--version", strconv.Itoa(s.newestVersion()+1),
+		"--buckets", strconv.Itoa(buckets), "--reason", "another bucket count", "--yes")
+}
 
-	s.Run(roll...)
-	s.Run(append(roll, "--old-stock-capped")...)
+func (s *Shop) newestVersion() (version int) {
+	s.tb.Helper()
+	s.must(s.DB.QueryRow(s.tb.Context(), `SELECT max(activity_version) FROM seckill.scope_allocation WHERE activity_id = $1`, Activity).Scan(&version))
+
+	return version
 }
 
 // Cancel cancels an order, and restocks its unit in the same transaction.

@@ -101,7 +101,6 @@ type Adjusted struct {
 	Available int64      `json:"available"`
 	OwnStock  bool       `json:"own_stock_table"`
 	Transfers []Transfer `json:"transfers"`
-	Doubtful  int64      `json:"doubtful,omitempty"` // free units that stay off sale, because late payments may have used them
 }
 
 // OfAdjusted converts a change of stock. Transfers that are only planned have no id and no state.
@@ -113,7 +112,7 @@ func OfAdjusted(done sales.Adjusted, dryRun bool) Adjusted {
 		}
 		transfers[i] = OfTransfer(t)
 	}
-	return Adjusted{1, done.ID, dryRun, done.Repeated, done.Units, done.Total, done.Available, done.OwnStock, transfers, done.Doubtful}
+	return Adjusted{1, done.ID, dryRun, done.Repeated, done.Units, done.Total, done.Available, done.OwnStock, transfers}
 }
 
 // Scope is a registered scope in JSON.

@@ -33,8 +33,7 @@ type Status struct {
 	// NeverFenced are the scopes whose releases wait for their first fencing.
 	NeverFenced []string   `json:"awaits_first_fencing,omitempty"`
 	Leftovers   []Leftover `json:"leftovers,omitempty"`
-	// Unproven are further leftovers that no cancelled order accounts for. An operator must check that they are in stock.
-	Unproven []Leftover `json:"leftovers_unproven,omitempty"`
+	Withheld    []Withheld `json:"withheld,omitempty"`
 }
 
 // Adjustments sums up how a version's stock was changed.
@@ -46,7 +45,13 @@ type Adjustments struct {
 	Unfinished int64  `json:"unfinished"`
 }
 
-// Leftover is the units of a rolled version whose orders were cancelled.
+// Withheld is the part of a sale's quota that is off sale because the shop lacks it.
+type Withheld struct {
+	Version string `json:"version"`
+	Units   int64  `json:"units"`
+}
+
+// Leftover is the units of earlier rounds whose orders were cancelled. Version is the newest of those rounds.
 type Leftover struct {
 	Version string `json:"version"`
 	OnSale  string `json:"on_sale"` // the version that could sell them
@@ -113,12 +118,10 @@ func OfStatus(s inspect.Status) Status {
 		v.Reselling = append(v.Reselling, ReturnWait{w.Scope.Tag(), string(w.Reason), w.Detail, len(w.IDs), w.IDs[:min(len(w.IDs), 10)]})
 	}
 	for _, l := range s.StatusSummary.Leftovers {
-		if units := l.Units - l.Unproven; units > 0 {
-			v.Leftovers = append(v.Leftovers, Leftover{l.From.String(), l.To.String(), units})
-		}
-		if l.Unproven > 0 {
-			v.Unproven = append(v.Unproven, Leftover{l.From.String(), l.To.String(), l.Unproven})
-		}
+		v.Leftovers = append(v.Leftovers, Leftover{l.From.String(), l.To.String(), l.Units})
+	}
+	for _, w := range s.StatusSummary.Withheld {
+		v.Withheld = append(v.Withheld, Withheld{w.Version.String(), w.Units})
 	}
 	for _, u := range s.Adjustments {
 		v.Adjustments = append(v.Adjustments, Adjustments{u.String(), u.Added, u.Withdrawn, u.Total, u.Unfinished})

@@ -11,12 +11,11 @@ type redisCounters struct {
 	reserved   Count // includes the undecided reservations
 	undecided  Count
 	returned   Count
-	notInRedis Count // see [Counted]
 	anyRetired bool
 }
 
 func sumCounters(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) redisCounters {
-	sum := redisCounters{notInRedis: NotInRedis(buckets, snapshots)}
+	var sum redisCounters
 
 	for i, s := range snapshots {
 		switch PresenceOf(buckets[i], s) {
@@ -29,9 +28,7 @@ func sumCounters(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snaps
 			sum.available += Count(buckets[i].Initial)
 		case Retired:
 			sum.anyRetired = true
-			sum.notInRedis = Unknown
-		default:
-			sum.notInRedis = Unknown
+		default: // its counters are unknown
 		}
 	}
 
@@ -40,7 +37,7 @@ func sumCounters(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snaps
 
 // estimate works out where a version's units are from its counters in Redis and a count of its orders. It reads no
 // reservations. Without that count, every decided reservation that holds a unit counts as sold.
-func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, orders Orders) (f Figures, notInRedis Count) {
+func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, orders Orders) Figures {
 	redis := sumCounters(buckets, snapshots)
 
 	if redis.anyRetired {
@@ -54,7 +51,7 @@ func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot
 	}
 
 	holding := max(redis.reserved-redis.undecided, 0)
-	f = Figures{
+	f := Figures{
 		Units:     Units{Left: redis.available, Sold: holding, Paid: Unknown, Unpaid: Unknown},
 		Buyers:    Buyers{Waiting: redis.undecided, Cancelled: Unknown, Refused: Unknown, Released: Unknown, Unexplained: Unknown, TurnedAway: Unknown},
 		CountedAt: orders.CountedAt,
@@ -69,7 +66,7 @@ func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot
 	f.Units.HeldForWaiting = min(redis.undecided, withoutOrder)
 	f.Buyers.Ordered = f.Units.Sold
 
-	return f, redis.notInRedis
+	return f
 }
 
 // applyOrders divides the units that decided reservations are holding into sold ones and those of cancelled orders, which

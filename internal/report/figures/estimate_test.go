@@ -36,7 +36,7 @@ func TestSoldEqualsTheActiveOrdersAfterReturns(t *testing.T) {
 
 		for cancelledSince := range 127 - c.withoutUnit - c.lostSince {
 			returned := c.heldByCancelled + cancelledSince
-			f, _ := estimate(buckets, bucketOf180(reserved+c.soldSince-c.lostSince-returned, 9+returned), orders[id])
+			f := estimate(buckets, bucketOf180(reserved+c.soldSince-c.lostSince-returned, 9+returned), orders[id])
 
 			active := Count(126 + c.soldSince - cancelledSince)
 			excess := Count(c.withoutUnit + c.lostSince)
@@ -53,7 +53,7 @@ func TestUnitsOfOrdersOfUnknownStatusAreNotHeldByCancelledOnes(t *testing.T) {
 	for held := range int64(20) {
 		orders := Orders{Active: 68, UnknownStatus: 10, Cancelled: 19, Holding: Unknown, CountedAt: time.Now()}
 
-		f, _ := estimate([]pgstore.RegisteredScope{{Total: 180}}, bucketOf180(78+held, 19-held), orders)
+		f := estimate([]pgstore.RegisteredScope{{Total: 180}}, bucketOf180(78+held, 19-held), orders)
 		if f.Units.Sold != 68 || f.UnknownStatus != 10 || f.Units.HeldByCancelled != Count(held) {
 			t.Errorf("cancelled orders hold %d units: %+v", held, f)
 		}

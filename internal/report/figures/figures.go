@@ -53,9 +53,9 @@ type Units struct { //nolint:recvcheck // templates call Total on values
 	Unexplained     Count `json:"unexplained"`
 	Paid            Count `json:"paid"` // of those sold
 	Unpaid          Count `json:"unpaid"`
-	// SoldWithoutOrder is the part of Withdrawn that the shop counts as sold without an active order of the sale, as
-	// when staff sold a unit. Pages and reports show it as a line of its own.
-	SoldWithoutOrder Count `json:"sold_without_order"`
+	// Withheld is the part of Withdrawn that is off sale because the shop lacks it, as when staff sold a unit. Pages and
+	// reports show it as a line of its own.
+	Withheld Count `json:"sold_without_order"`
 	// PaidBeyondQuota is the part of Added that no operator has added: late payments took these units from the shop's other
 	// stock. Only a sale report counts them, and shows them as a line of its own.
 	PaidBeyondQuota Count `json:"paid_beyond_quota"`
@@ -64,8 +64,8 @@ type Units struct { //nolint:recvcheck // templates call Total on values
 	Archived Count `json:"archived"`
 }
 
-// Total is the units that there were to sell. It includes those sold without an order, although Withdrawn has them too.
-func (u Units) Total() Count { return Sum(u.forOrders(), u.SoldWithoutOrder) }
+// Total is the units that there were to sell. It includes the withheld ones, although Withdrawn has them too.
+func (u Units) Total() Count { return Sum(u.forOrders(), u.Withheld) }
 
 // forOrders is the units that orders could get.
 func (u Units) forOrders() Count { return Sum(u.Offered, u.Added).Minus(u.Withdrawn) }
@@ -77,7 +77,7 @@ func (u *Units) Add(other Units) {
 }
 
 func (u *Units) parts() []*Count {
-	return []*Count{&u.Offered, &u.Added, &u.Withdrawn, &u.Sold, &u.HeldByCancelled, &u.HeldForWaiting, &u.Left, &u.Paid, &u.Unpaid, &u.SoldWithoutOrder, &u.PaidBeyondQuota, &u.Archived}
+	return []*Count{&u.Offered, &u.Added, &u.Withdrawn, &u.Sold, &u.HeldByCancelled, &u.HeldForWaiting, &u.Left, &u.Paid, &u.Unpaid, &u.Withheld, &u.PaidBeyondQuota, &u.Archived}
 }
 
 // Buyers is Queued = Ordered + Cancelled + Refused + Released + Waiting + Unexplained. It counts reservations.

@@ -3,7 +3,6 @@ package figures
 import (
 	"slices"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/transfer"
 )
@@ -13,20 +12,16 @@ type Counted struct {
 	Buckets   []pgstore.RegisteredScope
 	Units     Units // where the units are now; [Join] works out where they came from
 	Cancelled Count // orders
-	// NotInRedis is the result of [NotInRedis], or unknown if Redis has lost a bucket or does not answer.
-	NotInRedis Count
-	// SharedRow is the result of [Stock.SharedRow], now or when the count was stored.
-	SharedRow *Row
 }
 
 // Share is a version's part of its SKU's units. The shares of all versions add up to the SKU's figures.
 type Share struct {
-	Units   Units
-	Rolled  bool  // a later version has received its unsold units
-	Carried Count // units that came from rolled versions after the roll
-	Surplus Count // units beyond the sale's that its roll found in the stock row
-	// WrittenOff is the part of the withdrawn units that no stock adjustment records. See [Stock.countWriteOffs].
-	WrittenOff Count
+	Units    Units
+	Rolled   bool  // a later version has received its unsold units
+	PassedOn Count // the withheld units among those
+	Surplus  Count // what that version got beyond the sale's units
+	Carried  Count // units that have come from rolled versions after the roll
+	Resold   Count // units of a rolled version's cancelled orders that operators have added to a later one
 }
 
 // Join returns the share of each version of a SKU. The versions are sorted by number.
@@ -35,46 +30,32 @@ type Share struct {
 // A sale of 100 units that rolls after 20 orders has 100 units in version 1 and 80 in version 2. Their shares are 20 and 80.
 func Join(stock Stock, versions []Counted) []Share {
 	shares := make([]Share, len(versions))
-	predecessors := map[int64]ledger.Chain{} // by version: those that were rolled into it
-	histories := map[int64]rowHistory{}      // by version
+	predecessors := map[int64][]*Share{} // by version: those that were rolled into it
 
 	for i, v := range versions {
-		id := v.Buckets[0].Scope.VersionID()
-		successor, rolled := successorOf(v, versions)
+		number := v.Buckets[0].Scope.Version
+		share := &shares[i]
+		share.Units = stock.withOrigins(v)
+		share.Carried, _ = stock.adjusted(number, transfer.Carried)
 
-		earlier, continues := histories[id.Version]
-		if !continues {
-			earlier.uncounted = stock.RowServedEarlier[id.Version]
-		}
-		row, hasRow := stock.rowOf(id, earlier)
-
-		share := Share{Units: stock.withOrigins(v), Rolled: rolled}
-		share.Units.SoldWithoutOrder += stock.followedSales(v, share.Units, earlier)
-		share.Carried, _ = stock.adjusted(id.Version, transfer.Carried)
-
-		switch {
-		case rolled:
-			histories[successor.Scope.Version] = stock.historyAfter(earlier, v, share.Units, successor)
-
-			handedOver := Count(successor.Total) + stock.carriedFrom(id.Version)
-			share.Surplus = stock.followRolledRow(&share.Units, v, handedOver)
-			share.Units.handOver(handedOver, v.Cancelled)
-
-			predecessors[successor.Scope.Version] = append(slices.Clone(predecessors[id.Version]), share.Units.inLedger(v.Cancelled))
-		case hasRow && Ended(v.Buckets):
-			share.Units.dropObsoleteWithholding(row, v.NotInRedis)
+		added := share.Units.Added
+		for _, earlier := range predecessors[number] {
+			resold := earlier.withdrawHeld(added)
+			share.Carried += resold
+			added -= resold
 		}
 
-		share.Units.repay(predecessors[id.Version])
-		if stock.ShowsFree { // nothing says where the missing units went, so they count only as withdrawn
-			share.Units.SoldWithoutOrder = 0
+		if successor, rolled := successorOf(v, versions); rolled {
+			stock.handOver(share, v, Count(successor.Total))
+			predecessors[successor.Scope.Version] = append(slices.Clone(predecessors[number]), share)
+		} else {
+			share.Units.capWithheld(share.Units.HeldByCancelled)
 		}
 
-		shares[i] = share
+		for _, earlier := range predecessors[number] {
+			share.Units.coverOrdersOf(&earlier.Units)
+		}
 	}
-
-	stock.countMovedTotalsOnce(versions, shares)
-	stock.countWriteOffs(versions, shares)
 
 	return shares
 }
@@ -90,112 +71,113 @@ func successorOf(v Counted, versions []Counted) (_ pgstore.RegisteredScope, foun
 	return versions[at].Buckets[0], true
 }
 
-// withOrigins returns a version's units with Offered, Added, Withdrawn and SoldWithoutOrder filled in.
+// withOrigins returns a version's units with Offered, Added, Withdrawn and Withheld filled in.
 //
 // The registry sums up stock adjustments of all kinds. But carried units were offered in another version, and withheld
-// units that were put back cancel out. Suppose a version of 80 units gets a delivery of 10 and 3 carried units, and 2 of
-// its 5 withheld units are put back. The registry has 15 added and 5 withdrawn. The result is 83 offered, 10 added and
-// 3 withdrawn, and those 3 are sold without an order.
+// units that were restored cancel out. Suppose a version of 80 units gets a delivery of 10 and 3 carried units, and 2 of
+// its 5 withheld units are restored. The registry has 15 added and 5 withdrawn. The result is 83 offered, 10 added and
+// 3 withdrawn, and those 3 are withheld.
 func (s Stock) withOrigins(v Counted) Units {
-	id := v.Buckets[0].Scope.VersionID()
-	carried, repaid := s.adjusted(id.Version, transfer.Carried)
-	putBack, withheld := s.adjusted(id.Version, transfer.Withheld)
-	putBack = min(putBack, withheld)
+	number := v.Buckets[0].Scope.Version
+	carriedIn, carriedOut := s.adjusted(number, transfer.Carried)
+	restored, withheld := s.adjusted(number, transfer.Withheld)
+	raised, lowered := s.adjusted(number, transfer.Followed)
 
-	var added, withdrawn Count
-	for _, b := range v.Buckets {
-		added += Count(b.Added)
-		withdrawn += Count(b.Withdrawn)
-	}
+	// Followed units count as withheld ones, except that a net rise was a delivery.
+	delivered := max(raised-lowered, 0)
+	cancelledOut := min(restored+raised-delivered, withheld+lowered)
 
 	u := v.Units
-	u.Offered = Count(v.Buckets[0].Total) + carried - repaid
-	u.Added = added - carried - putBack
-	u.Withdrawn = withdrawn - repaid - putBack
-	u.SoldWithoutOrder = withheld - putBack
+	u.Offered = Count(v.Buckets[0].Total) + carriedIn - carriedOut
+	u.Added = -carriedIn - cancelledOut
+	u.Withdrawn = -carriedOut - cancelledOut
+	u.Withheld = withheld + lowered - cancelledOut
+
+	for _, b := range v.Buckets {
+		u.Added += Count(b.Added)
+		u.Withdrawn += Count(b.Withdrawn)
+	}
 
 	return u
 }
 
-// followRolledRow corrects a rolled version's units by what its row has kept, and returns [Share].Surplus. That is known
-// only for shop.stock, and where the shop's own tool made the successor.
-func (s Stock) followRolledRow(u *Units, v Counted, handedOver Count) (surplus Count) {
-	kept, known := s.Kept[v.Buckets[0].Scope.Version]
-	if !known {
-		return 0
+// capWithheld counts a unit as withheld only if no order has it, and returns by how many that lowers them. held is the units
+// of cancelled orders.
+//
+// Suppose all 60 units are reserved when the daemon withholds 3. The buyers keep theirs, and all get an order. Nothing
+// restores the 3 after the sale's end, but they are sold.
+func (u *Units) capWithheld(held Count) (lapsed Count) {
+	withoutOrder := u.Total() - max(u.Sold, 0) - max(held, 0) - max(u.Archived, 0)
+	lapsed = max(u.Withheld-max(withoutOrder, 0), 0)
+
+	u.Withheld -= lapsed
+	u.Withdrawn -= lapsed
+
+	return lapsed
+}
+
+// handOver removes the units that later versions have received from a rolled version's share. next is its successor's total.
+//
+// Redis still shows them in the old version. Suppose a sale of 100 units has 15 active and 5 cancelled orders, 3 withheld
+// units and 77 available. The roll hands over 80, so none stays withheld. A roll before 0.12.0 handed over 77 and left the 3.
+// If it has carried 2 more since, the cancelled orders hold 3.
+func (s Stock) handOver(share *Share, v Counted, next Count) {
+	number := v.Buckets[0].Scope.Version
+	carried := s.carriedFrom(number)
+	u := &share.Units
+	share.Rolled = true
+
+	// If a sale of 100 keeps 20 and its successor has 85, the roll has added 5.
+	if kept, known := s.Kept[number]; known {
+		share.Surplus = max(Count(kept)+next+carried-u.Total(), 0)
+		u.Added += share.Surplus
 	}
 
-	// A roll hands over all that the row has free. If a sale of 100 keeps 20 and hands over 85, the roll has added 5.
-	inRow := Count(kept) + handedOver
-	inSale := Allocated(v.Buckets) + u.SoldWithoutOrder
-	surplus = max(inRow-inSale, 0)
-	u.Added += surplus
+	held := u.HeldByCancelled
+	if held == Unknown { // without Redis, any cancelled order may hold a unit
+		held = max(v.Cancelled, 0)
+	}
 
-	// No withheld unit is put back after a roll, so only the row shows that one was restocked or has an order by now.
-	// If 5 were withheld, and the row keeps 22 units for 20 orders, 3 are no longer sold without an order.
-	keptWithoutOrder := max(Count(kept)-u.Sold, 0)
-	obsolete := max(u.SoldWithoutOrder-keptWithoutOrder, 0)
-	u.addSoldWithoutOrder(-obsolete)
-
-	return surplus
-}
-
-// addSoldWithoutOrder keeps SoldWithoutOrder a part of Withdrawn, and so leaves the total as it is.
-func (u *Units) addSoldWithoutOrder(units Count) {
-	u.Withdrawn += units
-	u.SoldWithoutOrder += units
-}
-
-// handOver removes the units that later versions have received from a rolled version's figures.
-//
-// Redis still shows them in the old version, as available or as held. Suppose a sale of 100 units has 15 active and
-// 5 cancelled orders, and has handed over 83. Of its other 17 units 15 are sold, so the cancelled orders hold 2, not 5.
-func (u *Units) handOver(units, cancelled Count) {
-	u.Offered -= units
+	u.Offered -= next
+	share.PassedOn = u.capWithheld(held)
+	u.Offered -= carried
 	u.Left = 0
 	u.HeldForWaiting = 0
 
-	stayed := Count(u.inLedger(cancelled).Leftover())
-	if u.HeldByCancelled == Unknown && stayed > 0 {
-		return // without Redis, nothing says how many of them are held
+	unsold := max(u.forOrders()-max(u.Sold, 0), 0)
+	if held = min(held, unsold); held == 0 || u.HeldByCancelled != Unknown {
+		u.HeldByCancelled = held
+	}
+}
+
+// withdrawHeld withdraws up to limit units that a rolled version's cancelled orders hold, and returns their number.
+//
+// Nothing records why units were added, so a later addition counts as these first, as it does in `status`. If a sale of 100 has
+// 3 such units and then gets 10, those 3 are withdrawn, and the total is 107.
+func (s *Share) withdrawHeld(limit Count) Count {
+	units := min(s.Units.HeldByCancelled, limit)
+	if units <= 0 {
+		return 0
 	}
 
-	heldInRedis := max(u.HeldByCancelled, 0)
-	u.HeldByCancelled = min(heldInRedis, stayed)
+	s.Units.HeldByCancelled -= units
+	s.Units.Withdrawn += units
+	s.Resold += units
+
+	return units
 }
 
-// inLedger describes a rolled version to the ledger. Unknown counts become 0.
-func (u *Units) inLedger(cancelled Count) ledger.Version {
-	return ledger.Version{Kept: int64(u.forOrders()), Active: int64(max(u.Sold, 0)), Cancelled: int64(max(cancelled, u.HeldByCancelled, 0))}
-}
-
-// repay subtracts the units that late payments of the rolled versions have used from what the last version has left. Redis
-// may still show them, because the daemon withdraws them only while that version is on sale.
-//
-// If version 1 has kept 20 units and now has 25 active orders, 75 of the 80 available in version 2 are left.
-func (u *Units) repay(rolled ledger.Chain) {
-	left := int64(u.Left)
-	if left <= 0 {
+// coverOrdersOf cancels out the two traces of a late payment after a roll. If the rolled version has kept 20 units and now has
+// 21 orders, this one withholds a unit. That unit is neither withheld nor unexplained, but simply sold.
+func (u *Units) coverOrdersOf(rolled *Units) {
+	excess := max(rolled.Sold, 0) - rolled.forOrders()
+	units := min(excess, u.Withheld)
+	if units <= 0 {
 		return
 	}
 
-	chain := append(slices.Clone(rolled), ledger.Version{Units: left})
-	u.Left -= Count(ledger.Sum(chain.Repayments(left, 0)))
-}
-
-// dropObsoleteWithholding corrects an ended version whose shop counted units as sold before it wrote their orders.
-//
-// Suppose all 60 units are reserved, and the counter is 3 ahead of the orders. The daemon records 3 as withheld, although
-// Redis has none to give. Then the orders arrive, and after the sale's end nothing reverts that record. The figures would
-// show 60 sold and 3 more without an order. Those 3 are dropped, unless the counter is still ahead.
-func (u *Units) dropObsoleteWithholding(row pgstore.ShopCounter, notInRedis Count) {
-	countedTwice := u.Sold + max(u.HeldByCancelled, 0) - u.forOrders()
-	if notInRedis != Unknown {
-		neverLeftRedis := -notInRedis
-		countedTwice = min(countedTwice, neverLeftRedis)
-	}
-
-	stillWithoutOrder := max(Count(row.Sold)-u.Sold, 0)
-	obsolete := min(countedTwice, u.SoldWithoutOrder-stillWithoutOrder)
-	u.addSoldWithoutOrder(-max(obsolete, 0))
+	rolled.Offered += units
+	u.Offered -= units
+	u.Withheld -= units
+	u.Withdrawn -= units
 }

@@ -62,35 +62,26 @@ func JoinedVersions(version int64, last map[reservation.VersionID]reservation.Ve
 // Read works out the figures of any number of SKUs in a fixed number of queries, and reads no orders or claims.
 //
 // The store is nil while PostgreSQL is down. The table is usable then, and also if Read returns an error, but less exact.
-// If a SKU's stock adjustments could not be read, its offered, added and withdrawn units are unknown. If only the stock
-// view could not, sales without an order may count as withdrawals.
+// If a SKU's stock adjustments could not be read, its offered, added and withdrawn units are unknown.
 func Read(ctx context.Context, store *pgstore.Store, from Sources) (Table, error) {
 	stocks, err := readStocks(ctx, store, from.Scopes)
 	t := newTable()
 	snapshots := from.Snapshots
 	for _, stock := range stocks {
-		t.add(*stock, snapshots[:len(stock.Scopes)], from.Orders)
+		t.add(Stock{stock}, snapshots[:len(stock.Scopes)], from.Orders)
 		snapshots = snapshots[len(stock.Scopes):]
 	}
 	return t, err
 }
 
-func readStocks(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) (stocks []*Stock, err error) {
-	var records []pgstore.SKUStock
+func readStocks(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope) (stocks []pgstore.SKUStock, err error) {
 	if store != nil {
-		records, err = store.StockOfScopes(ctx, scopes)
+		stocks, err = store.StockOfScopes(ctx, scopes)
 	}
-	unread := store == nil || err != nil
-	if unread {
-		records = pgstore.StocksOf(scopes)
+	if store == nil || err != nil {
+		stocks = pgstore.StocksOf(scopes)
 	}
-	for _, r := range records {
-		stocks = append(stocks, &Stock{SKUStock: r})
-	}
-	if unread {
-		return stocks, err
-	}
-	return stocks, ReadShopRows(ctx, store, stocks)
+	return stocks, err
 }
 
 // add adds the versions of one SKU.
@@ -98,10 +89,8 @@ func (t Table) add(stock Stock, snapshots []redisstore.Snapshot, orders map[rese
 	var versions []Counted
 	var estimates []Figures
 	for _, buckets := range pgstore.SplitScopes(stock.Scopes, reservation.Scope.VersionID) {
-		f, notInRedis := estimate(buckets, snapshots[:len(buckets)], orders[buckets[0].Scope.VersionID()])
-		versions = append(versions, Counted{
-			Buckets: buckets, Units: f.Units, Cancelled: f.Buyers.Cancelled, NotInRedis: notInRedis, SharedRow: stock.SharedRow(buckets[0]),
-		})
+		f := estimate(buckets, snapshots[:len(buckets)], orders[buckets[0].Scope.VersionID()])
+		versions = append(versions, Counted{Buckets: buckets, Units: f.Units, Cancelled: f.Buyers.Cancelled})
 		estimates = append(estimates, f)
 		snapshots = snapshots[len(buckets):]
 	}
@@ -142,14 +131,14 @@ func (u *Units) forgetOrigins() {
 	u.Offered = Unknown
 	u.Added = Unknown
 	u.Withdrawn = Unknown
-	u.SoldWithoutOrder = Unknown
+	u.Withheld = Unknown
 }
 
 // capUncounted limits what a rolled version has sold to the units that stayed with it, unless its orders were counted after
 // the roll.
 //
-// Suppose 2 of 12 orders are cancelled, and a roll moves their units on. Redis and older counts still show 12 sold of the
-// 10 units that stayed. [Join] would take the 2 for late payments, and subtract them from the new version.
+// Suppose 2 of 12 orders are cancelled, and their units have moved on. Redis and older counts still show 12 sold of the
+// 10 units that stayed, which would look like late payments.
 func capUncounted(stock Stock, versions []Counted, estimates []Figures) {
 	for i, share := range Join(stock, versions) {
 		successor, rolled := successorOf(versions[i], versions)

@@ -19,11 +19,17 @@ type modelSKU struct {
 	orders    []Orders
 
 	added, sold, cancelled, available int64
+	held, addedTo                     map[int]int64 // by the index of the version
 }
 
 const modelUnits = 3
 
 func (m *modelSKU) open(units int64) {
+	if m.orders == nil {
+		m.held = map[int]int64{}
+		m.addedTo = map[int]int64{}
+	}
+
 	scope := reservation.Scope{ActivityID: "a", SKUID: "s", Version: int64(len(m.orders) + 1)}
 	m.stock.Scopes = append(m.stock.Scopes, pgstore.RegisteredScope{Scope: scope, Total: units, ConfirmedAt: time.Now(), EndsAt: time.Now().Add(time.Hour)})
 	m.snapshots = append(m.snapshots, redisstore.Snapshot{SnapshotReply: lua.SnapshotReply{State: lua.StateActive, Initial: units, Available: units}})
@@ -54,6 +60,7 @@ func (m *modelSKU) play(event string) bool {
 	case "deliver":
 		m.supply("", 0)
 		m.added++
+		m.addedTo[last]++
 	case "roll":
 		m.stock.Scopes[last].Successor, m.stock.Scopes[last].Moved = int64(last+2), true
 		m.stock.Scopes[last].State = reservation.ScopeClosed
@@ -76,10 +83,25 @@ func (m *modelSKU) cancelOldest(resell bool) bool {
 		} else if resell {
 			m.snapshots[i].Available, m.snapshots[i].Reserved = m.snapshots[i].Available+1, m.snapshots[i].Reserved-1
 			m.available++
+		} else {
+			m.held[i]++
 		}
 		return true
 	}
 	return false
+}
+
+// resoldByAdditions counts the added units that stand for those of an earlier version's cancelled orders.
+func (m *modelSKU) resoldByAdditions() (resold int64) {
+	var held int64
+
+	for i := range m.orders {
+		units := min(held, m.addedTo[i])
+		resold += units
+		held += m.held[i] - units
+	}
+
+	return resold
 }
 
 // withoutRolledKeys is the SKU after Redis has lost its rolled versions.
@@ -117,6 +139,7 @@ func TestARollChangesNoFigure(t *testing.T) {
 			}
 		}
 		want := Units{Offered: modelUnits, Added: Count(m.added), Sold: Count(m.sold), Unpaid: Count(m.sold), Left: Count(m.available)}
+		want.Withdrawn = Count(m.resoldByAdditions())
 		want.HeldByCancelled = want.Total() - want.Sold - want.Left
 		table, first := m.table(), m.stock.Scopes[0].Scope.VersionID()
 		if got := table.Chain(first); got.Units != want || got.Buyers.Cancelled != Count(m.cancelled) {
@@ -155,7 +178,7 @@ func TestSoldFollowsRedisBetweenOrderCounts(t *testing.T) {
 		"deleted orders are not sold":     {reserved: 10, orders: counted(6, 0, Unknown), sold: 6},
 	} {
 		snapshot := lua.SnapshotReply{State: lua.StateActive, Initial: 100, Available: 100 - c.reserved, Reserved: c.reserved, Expiry: c.undecided}
-		f, _ := estimate([]pgstore.RegisteredScope{{Total: 100}}, []redisstore.Snapshot{{SnapshotReply: snapshot}}, c.orders)
+		f := estimate([]pgstore.RegisteredScope{{Total: 100}}, []redisstore.Snapshot{{SnapshotReply: snapshot}}, c.orders)
 		if u := f.Units; u.Sold != c.sold || u.HeldByCancelled != c.held || u.HeldForWaiting != c.waiting {
 			t.Errorf("%s: %+v", name, u)
 		}

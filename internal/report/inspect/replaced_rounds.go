@@ -3,45 +3,63 @@ package inspect
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// maxRoundNotices bounds the notices of each kind about replaced rounds.
-const maxRoundNotices = 5
+// ReplacedRounds is a reading of the SKUs whose earlier versions, rolled or not, may need a notice.
+type ReplacedRounds struct {
+	Err error // why some may be missing
 
-// skuRounds is a SKU that was put on sale more than once.
+	skus      []skuRounds
+	reference bool // the stock table is shop.stock
+}
+
+// skuRounds is a SKU that has several versions.
 type skuRounds struct {
 	buckets   []pgstore.RegisteredScope
 	available map[int64]int64 // by version
 
-	previous, current reservation.VersionID // the last versions of its two newest rounds
+	previous, current reservation.VersionID // its two newest versions
 	mayBePaidLate     bool                  // an earlier version has resold or passed on units
 	lostEarlier       bool                  // Redis has lost an earlier round
 
 	rounds   ledger.Rounds // once they are counted
+	hasView  bool          // the shop has a stock view
 	withdrew bool          // an operator has withdrawn units from the current round
 }
 
-// HasLaterRound reports whether a version follows one of its SKU that was not rolled. The scopes are in the registry's order.
+// HasLaterRound reports whether a SKU has several versions among the scopes, which are in the registry's order.
 func HasLaterRound(scopes []pgstore.RegisteredScope) bool {
 	for i := 1; i < len(scopes); i++ {
-		before := scopes[i-1]
+		before := scopes[i-1].Scope
 		next := scopes[i].Scope
 
-		sameSKU := before.Scope.ActivityID == next.ActivityID && before.Scope.SKUID == next.SKUID
-		if sameSKU && before.Scope.Version != next.Version && before.Successor == 0 {
+		if before.ActivityID == next.ActivityID && before.SKUID == next.SKUID && before.Version != next.Version {
 			return true
 		}
 	}
 
 	return false
+}
+
+// ReadReplacedRounds counts the orders only of those SKUs whose stock rows leave room for a notice.
+func ReadReplacedRounds(ctx context.Context, from Sources) (r ReplacedRounds) {
+	r.skus, r.Err = readRounds(ctx, from)
+	if len(r.skus) > 0 {
+		r.reference, r.Err = from.Postgres.HasReferenceStock(ctx)
+	}
+	if r.Err != nil {
+		return ReplacedRounds{Err: r.Err}
+	}
+
+	return r
 }
 
 // skusWithRounds leaves out those with an unreadable bucket, which the status summary reports.
@@ -76,57 +94,70 @@ func (k *skuRounds) addBucket(b pgstore.RegisteredScope, inRedis redisstore.Snap
 		return
 	}
 
+	k.previous = b.Scope.VersionID()
 	k.mayBePaidLate = k.mayBePaidLate || b.Moved || inRedis.ReturnedTotal > 0
-	if b.Successor == 0 {
-		k.previous = b.Scope.VersionID()
-		k.lostEarlier = k.lostEarlier || !inRedis.Configured()
-	}
+	k.lostEarlier = k.lostEarlier || (!b.Moved && !inRedis.Configured())
 }
 
-// readRounds returns the SKUs whose replaced rounds may need a notice.
 func readRounds(ctx context.Context, from Sources) ([]skuRounds, error) {
 	skus := skusWithRounds(from)
-	if len(skus) == 0 {
+
+	var versions []reservation.VersionID
+	for _, k := range skus {
+		versions = append(versions, k.versions()...)
+	}
+	if len(versions) == 0 {
 		return nil, nil
 	}
 
-	current := make([]reservation.VersionID, len(skus))
-	for i, k := range skus {
-		current[i] = k.current
-	}
-
-	rows, err := from.Postgres.ShopCounters(ctx, current)
+	stocks, err := from.Postgres.Stocks(ctx, versions)
 	if err != nil {
 		return nil, err
 	}
 
 	var toCount []reservation.VersionID
 	for _, k := range skus {
-		row := rows[k.current]
-		mayHaveSurplus := k.onSale() && row.Total-row.Sold > k.available[k.current.Version]
-		if mayHaveSurplus || (row.FreeOnly && k.mayBePaidLate) {
-			toCount = append(toCount, k.previous)
+		if k.mayHaveLeftover(stocks) || (stocks[k.current].Row.FreeOnly && k.mayBePaidLate) {
+			toCount = append(toCount, k.current)
 		}
 	}
 
-	counted, err := roundsOf(ctx, from, toCount, rows)
+	counted, err := roundsOf(ctx, from, toCount, stocks)
 	if err != nil {
 		return nil, err
 	}
 
 	for i := range skus {
-		skus[i].rounds = counted[skus[i].previous]
+		skus[i].rounds = counted[skus[i].current]
+		skus[i].hasView = stocks[skus[i].current].HasView
 	}
 
 	// A round may have begun since the scopes were read.
 	skus = slices.DeleteFunc(skus, func(k skuRounds) bool {
-		return k.rounds == nil || k.rounds.Current().Last().Number != k.current.Version
+		return k.rounds == nil || k.rounds.Current().Number != k.current.Version
 	})
 	if err := completeRounds(ctx, from.Postgres, skus); err != nil {
 		return nil, err
 	}
 
 	return skus, nil
+}
+
+// mayHaveLeftover is false if the stock rows alone show that no unit could be added to the current round.
+func (k *skuRounds) mayHaveLeftover(stocks map[reservation.VersionID]pgstore.VersionStock) bool {
+	current := stocks[k.current]
+
+	switch {
+	case !k.onSale():
+		return false
+	case !current.HasRow, current.Row.Unsold() > k.available[k.current.Version]:
+		return true
+	}
+
+	return slices.ContainsFunc(k.versions(), func(id reservation.VersionID) bool {
+		old := stocks[id]
+		return old.HasRow && old.Row != current.Row && old.Row.Sold < old.Quota
+	})
 }
 
 // completeRounds tells each round its available units and its operators' stock adjustments.
@@ -144,23 +175,31 @@ func completeRounds(ctx context.Context, store *pgstore.Store, skus []skuRounds)
 	for i, k := range skus {
 		for j := range k.rounds {
 			round := &k.rounds[j]
-			round.Available = k.available[round.Last().Number]
-			round.Added, _ = byOperators(*round, stocks[i].Adjustments)
+			round.Available = k.available[round.Number]
+			round.Added, _ = byOperators(round.Number, stocks[i].Adjustments)
+			round.Advised, _ = byOperators(round.Number, advised(stocks[i].Adjustments))
 		}
 
-		_, withdrawn := byOperators(k.rounds.Current(), stocks[i].Adjustments)
+		_, withdrawn := byOperators(k.current.Version, stocks[i].Adjustments)
 		skus[i].withdrew = withdrawn > 0
 	}
 
 	return nil
 }
 
-// byOperators adds up the units that operators have added to a round, also with `--follow`, and those that they have withdrawn.
-func byOperators(round ledger.Round, adjustments []pgstore.Adjustment) (added, withdrawn int64) {
+// advisedReason begins the reason of the addition that `status` advises.
+const advisedReason = "earlier-round-"
+
+func advised(all []pgstore.Adjustment) []pgstore.Adjustment {
+	return slices.DeleteFunc(slices.Clone(all), func(a pgstore.Adjustment) bool { return !strings.HasPrefix(a.Reason, advisedReason) })
+}
+
+// byOperators adds up the units that operators have added to a version, also with `--follow`, and those that they have withdrawn.
+func byOperators(version int64, adjustments []pgstore.Adjustment) (added, withdrawn int64) {
 	var followed int64
 	for _, a := range adjustments {
 		switch {
-		case round.Find(a.Version) == nil, a.Kind == transfer.Withheld, a.Kind == transfer.Carried:
+		case a.Version != version, a.Kind == transfer.Withheld, a.Kind == transfer.Carried:
 		case a.Kind == transfer.Followed:
 			followed += a.Units
 		case a.Units > 0:
@@ -171,6 +210,14 @@ func byOperators(round ledger.Round, adjustments []pgstore.Adjustment) (added, w
 	}
 
 	return added + max(followed, 0), withdrawn
+}
+
+func (k *skuRounds) versions() (ids []reservation.VersionID) {
+	for _, b := range k.buckets {
+		ids = append(ids, b.Scope.VersionID())
+	}
+
+	return slices.Compact(ids)
 }
 
 func (k *skuRounds) currentBuckets() []pgstore.RegisteredScope {
@@ -184,81 +231,4 @@ func (k *skuRounds) onSale() bool {
 	buckets := k.currentBuckets()
 
 	return !figures.Ended(buckets) && buckets[0].State != reservation.ScopePrepared && buckets[0].Successor == 0
-}
-
-// serial is like that of a [pgstore.Doubt].
-func (k *skuRounds) serial() int64 {
-	serial := int64(1)
-	for _, b := range k.currentBuckets() {
-		serial += b.Added
-	}
-
-	return serial
-}
-
-// uncheckedPayments counts the orders beyond the replaced rounds' units, if only a view of the free units vouches for them.
-func (k *skuRounds) uncheckedPayments() (orders int64) {
-	if !k.rounds.Row().FreeOnly || k.rounds.Covering(k.previous.Version) == nil {
-		return 0
-	}
-
-	for _, round := range k.rounds.Replaced() {
-		orders += max(-round.Room(), 0)
-	}
-
-	return orders
-}
-
-// addRoundNotices names the cancellations and late payments of replaced rounds. A healthy shop has both, so they change no level.
-func (f *facts) addRoundNotices(h *StatusSummary) {
-	var cancellations, payments []texts.Text
-	var offSale int64
-	var anyLost bool
-
-	for _, k := range f.Rolled.rounds {
-		if !f.covers(k.current) && !f.covers(k.previous) {
-			continue
-		}
-
-		if units := k.rounds.CancelledOffSale(); units > 0 && k.onSale() {
-			what := sentence(in(unitsOffSale(units, k.lostEarlier), k.current))
-			step := texts.Say("rounds.cancelled_step", "flags", texts.VersionFlags(k.current), "units", units, "serial", k.serial())
-			if k.withdrew {
-				step = texts.Sentences(texts.Say("rounds.cancelled_withdrawn"), step)
-			}
-
-			cancellations = append(cancellations, texts.Sentences(what, step))
-			offSale += units
-			anyLost = anyLost || k.lostEarlier
-		}
-
-		if orders := k.uncheckedPayments(); orders > 0 {
-			what := sentence(in(texts.Say("rounds.paid_late", "n", orders), k.current))
-			payments = append(payments, texts.Sentences(what, texts.Say("rounds.paid_late_step", "free", k.rounds.Row().Free())))
-		}
-	}
-
-	h.AllNotices = slices.Concat(h.Notices, cancellations, payments)
-	h.Notices = slices.Concat(h.Notices, firstRoundNotices(cancellations), firstRoundNotices(payments))
-
-	if offSale > 0 && len(h.Todo) == 0 && len(h.Leftovers) == 0 {
-		h.Next.Short = sentence(unitsOffSale(offSale, anyLost))
-	}
-}
-
-// unitsOffSale claims less for a lost round, because only Redis knew which cancelled orders had given their units back.
-func unitsOffSale(units int64, roundIsLost bool) texts.Text {
-	if roundIsLost {
-		return texts.Say("rounds.cancelled_or_unsold", "n", units)
-	}
-
-	return texts.Say("rounds.cancelled", "n", units)
-}
-
-func firstRoundNotices(notices []texts.Text) []texts.Text {
-	if more := len(notices) - maxRoundNotices; more > 0 {
-		return append(notices[:maxRoundNotices], texts.Say("rounds.more", "n", more))
-	}
-
-	return notices
 }

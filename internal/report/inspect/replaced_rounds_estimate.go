@@ -18,18 +18,18 @@ const maxCountAge = 3 * time.Minute
 type roundsEstimate struct {
 	orders  map[reservation.VersionID]figures.Orders
 	holding map[reservation.VersionID]int64 // the decided reservations that hold a unit now
-	rows    map[reservation.VersionID]pgstore.ShopCounter
+	stocks  map[reservation.VersionID]pgstore.VersionStock
 }
 
 // roundsOf takes the orders from the last reconciliation. It counts them only if no daemon keeps that up to date.
 func roundsOf(
-	ctx context.Context, from Sources, replaced []reservation.VersionID, rows map[reservation.VersionID]pgstore.ShopCounter,
+	ctx context.Context, from Sources, versions []reservation.VersionID, stocks map[reservation.VersionID]pgstore.VersionStock,
 ) (map[reservation.VersionID]ledger.Rounds, error) {
-	if len(replaced) == 0 {
+	if len(versions) == 0 {
 		return nil, nil
 	}
 
-	e := roundsEstimate{rows: rows, holding: map[reservation.VersionID]int64{}}
+	e := roundsEstimate{stocks: stocks, holding: map[reservation.VersionID]int64{}}
 	for i, s := range from.Snapshots {
 		e.holding[from.Scopes[i].Scope.VersionID()] += s.Reserved - s.Expiry
 	}
@@ -42,32 +42,32 @@ func roundsOf(
 		return nil, err
 	}
 
-	return from.Allocator.Counter().EstimatedRounds(ctx, replaced, e.evidence)
+	return from.Allocator.Counter().EstimatedRounds(ctx, versions, e.evidence)
 }
 
 // evidence is nil unless each version has a recent count, or is current and has sold nothing. Redis cannot replace
 // a count: it holds the units of cancelled orders too, whose restock would look like an earlier round's surplus.
+// A rolled version is always counted, because a count from before its roll does not fit the quota that it has kept.
 func (e roundsEstimate) evidence(sku stockcount.SKU, rounds ledger.Rounds) *ledger.Evidence {
-	current := rounds.Current().Last().Number
+	current := rounds.Current().Number
 	found := ledger.Evidence{Rows: map[int64]ledger.Row{}}
 
 	for _, round := range rounds {
-		for _, v := range round.Chain {
-			id := reservation.VersionID{ActivityID: sku.ActivityID, SKUID: sku.SKUID, Version: v.Number}
-			mayHaveOrders := v.Number != current || e.holding[id] > 0
-			if mayHaveOrders && time.Since(e.orders[id].CountedAt) > maxCountAge {
-				return nil
-			}
+		id := reservation.VersionID{ActivityID: sku.ActivityID, SKUID: sku.SKUID, Version: round.Number}
+		mayHaveOrders := round.Number != current || e.holding[id] > 0
+		isOutdated := time.Since(e.orders[id].CountedAt) > maxCountAge
+		if round.Rolled || (mayHaveOrders && isOutdated) {
+			return nil
+		}
 
-			orders := ledger.Orders{Active: e.orders[id].Active, Cancelled: e.orders[id].Cancelled}
-			if v.Number == current {
-				orders.Active = e.activeNow(id)
-			}
-			found.Count(v.Number, orders)
+		orders := ledger.Orders{Active: e.orders[id].Active, Cancelled: e.orders[id].Cancelled}
+		if round.Number == current {
+			orders.Active = e.activeNow(id)
+		}
+		found.Count(round.Number, orders)
 
-			if row, shown := e.rows[id]; shown {
-				found.Rows[v.Number] = row.Row()
-			}
+		if stock := e.stocks[id]; stock.HasRow {
+			found.Rows[round.Number] = stock.Row
 		}
 	}
 

@@ -26,27 +26,26 @@ func TestTheCurrentRoundsCancellationsAreNoSurplus(t *testing.T) {
 		"an old count":   {3, figures.Orders{Active: 3, Holding: 3, CountedAt: time.Now().Add(-time.Hour)}, false},
 		"a recent count": {3, figures.Orders{Cancelled: 3, Holding: 3, CountedAt: time.Now()}, true},
 	} {
-		var row pgstore.ShopCounter
-		row.Total = 15
-		row.Sold = 5
-
 		e := roundsEstimate{
 			orders:  map[reservation.VersionID]figures.Orders{first: {Active: 3, Cancelled: 2, CountedAt: time.Now()}, second: c.count},
 			holding: map[reservation.VersionID]int64{second: c.held},
-			rows:    map[reservation.VersionID]pgstore.ShopCounter{second: row},
+			stocks:  map[reservation.VersionID]pgstore.VersionStock{second: {HasRow: true, Row: ledger.Row{Total: 15, Sold: 5}}},
 		}
 		rounds := ledger.Rounds{
-			{Chain: ledger.Chain{{Number: 1, Units: 5}}},
-			{Chain: ledger.Chain{{Number: 2, Units: 10, RowServedEarlier: true}}, Available: 10 - c.held},
+			{Version: ledger.Version{Number: 1, Quota: 5}},
+			{Version: ledger.Version{Number: 2, Quota: 10}, Available: 10 - c.held},
 		}
 
 		evidence := e.evidence(stockcount.SKU{}, rounds)
 		estimated := evidence != nil
+
+		var advised int64
 		if estimated {
 			rounds.Join(*evidence)
+			advised = rounds.CancelledOffSale().Units
 		}
 
-		if advised := rounds.CancelledOffSale(); estimated != c.estimated || advised != 0 {
+		if estimated != c.estimated || advised != 0 {
 			t.Errorf("%s: estimated is %t, and %d units are advised", name, estimated, advised)
 		}
 	}

@@ -105,8 +105,9 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		i.findUnregistered(ctx, f, &s)
 		s.NeverFenced = f.neverFenced
 
-		f.Rolled = ReadRolledUnits(ctx, f.Sources)
-		if err := f.Rolled.Err; err != nil {
+		f.readWithheld(ctx)
+		f.Replaced = ReadReplacedRounds(ctx, f.Sources)
+		if err := cmp.Or(f.Replaced.Err, f.withheldErr); err != nil {
 			s.Incomplete = append(s.Incomplete, err.Error())
 		}
 	}

@@ -40,6 +40,7 @@ func TestStockImpact(t *testing.T) {
 		{"lacking while sold out", SaleSoldOut, given{lacking}, ""},
 		{"orders without a unit after the end", SaleEnded, given{withoutUnit}, "3 orders_without_unit:" + OrdersWithoutStock},
 		{"a blocked return alone raises no condition", SaleSelling, given{blocked("sold_above_orders")}, "2 " + kindResellingBlocked + ":"},
+		{"an order without room is no symptom", SaleSelling, given{blocked(string(reselling.ReasonShopHasFewer))}, ""},
 		{"an unclear order does", SaleSelling, given{unclear}, "2 " + kindResellingBlocked + ":" + UnitsUnsold},
 		{"its units count once", SaleSelling, given{unclear, unsold}, "2 " + kindResellingBlocked + ":, 3 units_unsold:" + UnitsUnsold},
 		{"another sale was asked for", SaleSelling, given{unsold, lacking, withoutUnit, unclear, filtered}, ""},

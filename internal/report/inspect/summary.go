@@ -42,7 +42,7 @@ type StatusSummary struct {
 	Todo       []Problem   `json:"-"` // the most urgent first
 
 	Notices []texts.Text `json:"notices,omitempty"` // information that needs no action
-	// AllNotices is Notices without the limit on those about replaced rounds.
+	// AllNotices is Notices without the limit on those of each kind about a SKU.
 	AllNotices []texts.Text `json:"-"`
 
 	NextSale     *readiness.Report `json:"-"` // see [Sources].WithNextSale
@@ -50,6 +50,7 @@ type StatusSummary struct {
 
 	Consumers []Consumer `json:"-"` // the groups of the sales that are open or near
 
+	Withheld     []Withheld `json:"-"`
 	Leftovers    []Leftover `json:"-"`
 	LeftoversErr error      `json:"-"` // why some may be missing
 
@@ -92,7 +93,7 @@ func (f *facts) summary() StatusSummary {
 	sales := f.sales()
 	waits := f.waiting()
 	deserted, uncheckedGroups := f.desertedGroups(sales)
-	symptoms := slices.Concat(deserted, f.stuckBuyers(waits), f.stockImpact(sales), f.doubts(sales), f.unreadySales())
+	symptoms := slices.Concat(deserted, f.stuckBuyers(waits), f.stockImpact(sales), f.doubts(sales), f.unreadySales(), f.whollyWithheld(sales))
 	h := StatusSummary{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: slices.Concat(sales.stopped, sales.paused), Sales: sales.status}
 	h.Selling, h.Money, h.Next = f.selling(sales, waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
 	h.Selling = f.withGateways(h.Selling, h.Todo)
@@ -102,10 +103,10 @@ func (f *facts) summary() StatusSummary {
 	h.Unchecked = append(f.uncheckedTroubles(), uncheckedGroups...)
 	h.Consumers = f.consumers(sales)
 	h.Notices = append(f.unansweredNotices(), f.unsoldNotices()...)
+	h.AllNotices = slices.Clone(h.Notices)
 	f.addNextSale(&h)
-	f.addLeftovers(&h)
-	f.addRoundNotices(&h)
 	f.addQuotaNotices(&h)
+	f.addRoundNotices(&h)
 	if f.seen.Waits != nil {
 		h.Waits = f.seen.Waits.Scopes
 	}
@@ -312,7 +313,7 @@ type Sources struct {
 
 	PostgresErr, RocketMQErr error // why they do not answer, if the caller has asked
 
-	Rolled RolledUnits // only where an operator reads the summary, because finding them counts orders
+	Replaced ReplacedRounds // only where an operator reads the summary, because it may count orders
 
 	// WithNextSale also judges the activities that start within a day, which takes requests to RocketMQ. With Only, it
 	// judges the chosen ones whenever they start.
@@ -348,6 +349,8 @@ type facts struct {
 	withoutUnit    []pgstore.SaleImpact       // active orders for which Redis holds no unit
 	awaitingUnit   map[reservation.Scope]bool // the buckets in which such an order is recorded as waiting
 	coveredWaits   []pgstore.UnitWait
+	withheld       []Withheld
+	withheldErr    error
 	unanswered     []pgstore.ActivityCount // released buyers; only `status` reads them
 
 	upcoming     []readiness.Report // the earliest first, and without the services
@@ -375,6 +378,7 @@ func ReadStatusSummary(ctx context.Context, from Sources) StatusSummary {
 	}
 	reading.Wait()
 	f.readBoth(ctx, notesOfEnded)
+	f.readWithheld(ctx)
 	f.readReadiness(ctx)
 	return f.summary()
 }

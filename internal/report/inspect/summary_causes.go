@@ -514,7 +514,7 @@ func (f *facts) warnings(s sales) (all []Problem) {
 		p.Title, p.version, p.notifies = in(p.Title, v), v, silent
 		add(p)
 	}
-	for _, p := range slices.Concat(f.closedUncompleted(), f.lostCurrentVersions(), f.doubtfulUnits(), f.uncheckedGateways()) {
+	for _, p := range slices.Concat(f.closedUncompleted(), f.lostCurrentVersions(), f.uncheckedGateways()) {
 		add(p)
 	}
 	if f.unsearched && !pgauthority.ViewSuspended(f.fenceErr) {

@@ -39,7 +39,7 @@ func TestNobodyWaitsForAStockRowBeforeTheStart(t *testing.T) {
 		for i := range f.Scopes {
 			f.Scopes[i].StartsAt = f.now.Add(startsIn)
 		}
-		f.addTask(reconcile.CheckOffersTooFew, reconcile.CauseNoStockRow, 1)
+		f.addTask(reconcile.CheckOffersTooMany, reconcile.CauseNoStockRow, 1)
 
 		h := f.summary()
 		if got := h.Summary().EN; strings.Contains(got, "may be waiting") != (startsIn < 0) || len(h.Troubles()) != 1 {

@@ -110,7 +110,7 @@ func (f *facts) upcomingActivities() [][]readiness.Sale {
 
 // notifyingChecks gives each finding that notifies the kind and cause of its task, if it gets one. The two are then one incident.
 var notifyingChecks = map[string]struct{ kind, cause string }{
-	readiness.StockRow:  {reconcile.CheckOffersTooFew, reconcile.CauseNoStockRow},
+	readiness.StockRow:  {reconcile.CheckOffersTooMany, reconcile.CauseNoStockRow},
 	readiness.FreeUnits: {reconcile.CheckOffersTooMany, reconcile.CauseShopHasFewer},
 	readiness.Version:   {kind: "never_sells"},
 }
@@ -139,10 +139,14 @@ func (f *facts) unreadySales() (all []symptom) {
 
 // uncheckedTroubles returns the keys of the troubles that an unreadable stock view hides.
 func (f *facts) uncheckedTroubles() []string {
+	if f.withheldErr != nil {
+		return []string{reconcile.CheckOffersTooMany}
+	}
+
 	for _, report := range f.upcoming {
 		for _, found := range report.Findings {
 			if found.Check == readiness.StockRow && found.State == readiness.Unchecked {
-				return []string{notifyingChecks[readiness.StockRow].kind, notifyingChecks[readiness.FreeUnits].kind}
+				return []string{reconcile.CheckOffersTooMany}
 			}
 		}
 	}

@@ -256,8 +256,12 @@ func (f *facts) stockImpact(s sales) (all []symptom) {
 	}
 	stock := cmp.Or(f.seen.Stock, &pgstore.StockImpact{})
 	for _, b := range f.seen.Reselling {
+		if lacksRoom(b) {
+			continue
+		}
+
 		title := texts.Say("problem.returns_blocked", "n", b.Units, "time", span(b.Longest), "why", texts.Named(texts.Cause(b.Reason), b.Reason))
-		step := texts.Kind(reservation.TaskReturnsWaiting, texts.About{Cause: b.Reason, Scope: b.Sale.Scope(0).Tag()}).Steps[0]
+		step := texts.About{Scope: b.Sale.Scope(0).Tag()}.Fill(remedy(b.Reason))
 		// Most causes call only if the shop is measured to have the units free. An unclear order is lost among the other returns.
 		var condition string
 		if b.Reason == string(reselling.ReasonUnclear) && !slices.ContainsFunc(stock.Unsold, func(h pgstore.SaleImpact) bool { return h.Sale == b.Sale }) {

@@ -25,8 +25,6 @@ type counted struct {
 	// SeenStock and SeenOrders were read before the count. While they stay the same, it is still right.
 	SeenStock  string `json:"seen_stock"`
 	SeenOrders string `json:"seen_orders"`
-	// SharedRow is stored because the shop may reset or reuse the row after the sale.
-	SharedRow *figures.Row `json:"shared_row,omitempty"`
 }
 
 func (c *counted) orders() figures.Count { return c.Buyers.Ordered + c.Buyers.Cancelled }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
-	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/timeline"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -72,9 +71,9 @@ func (r *Reader) Read(ctx context.Context, q Query) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	scopes, stocks := make([][]reservation.Scope, len(readings)), make([]*figures.Stock, len(readings))
+	scopes := make([][]reservation.Scope, len(readings))
 	for i, s := range readings {
-		scopes[i], stocks[i] = pgstore.ScopesOf(s.stock.Scopes), &s.stock
+		scopes[i] = pgstore.ScopesOf(s.stock.Scopes)
 	}
 	decisions, err := r.Postgres.SaleReports.Decisions(ctx, scopes)
 	if err != nil {
@@ -82,9 +81,6 @@ func (r *Reader) Read(ctx context.Context, q Query) (*Report, error) {
 	}
 	restores, err := r.Postgres.SaleReports.Restores(ctx, scopes)
 	if err != nil {
-		return nil, err
-	}
-	if err := figures.ReadShopRows(ctx, r.Postgres, stocks); err != nil {
 		return nil, err
 	}
 	var total tally

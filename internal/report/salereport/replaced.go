@@ -66,7 +66,7 @@ func (s *skuReading) retracted(v *version) bool {
 // isDropped reports whether v is retracted, and none of its units is sold, held or unexplained.
 func (s *skuReading) isDropped(v *version, c *counted) bool {
 	u := c.Units
-	untouched := c.orders() == 0 && u.SoldWithoutOrder == 0 && (u.Left == v.units() || u.Left == figures.Unknown)
+	untouched := c.orders() == 0 && (u.Left == v.units() || u.Left == figures.Unknown)
 
 	return untouched && s.retracted(v)
 }
@@ -75,6 +75,9 @@ func (s *skuReading) isDropped(v *version, c *counted) bool {
 func drop(sku *SKU, v *version, c *counted) {
 	u := &c.Units
 	u.Left = u.Left.Minus(v.units())
-	u.Offered, u.Added, u.Withdrawn = 0, 0, 0
+	u.Offered = 0
+	u.Added = 0
+	u.Withdrawn = 0
+	u.Withheld = 0
 	sku.Adjustments = slices.DeleteFunc(sku.Adjustments, func(adjustment Adjustment) bool { return adjustment.Version == v.Version })
 }

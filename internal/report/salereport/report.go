@@ -52,7 +52,7 @@ type Figures struct {
 // Adjustment is a change of a SKU's stock, with its reason.
 type Adjustment struct {
 	Version int64         `json:"activity_version"`
-	Kind    string        `json:"kind"`  // stock adjustment, withheld, followed or carried
+	Kind    string        `json:"kind"`  // supply, withheld or replaced; before 0.12.0 also followed or carried
 	Units   figures.Count `json:"units"` // below zero if they left the sale
 	Actor   string        `json:"actor"`
 	Reason  string        `json:"reason"`

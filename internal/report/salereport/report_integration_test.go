@@ -207,14 +207,14 @@ func TestWhatTheShopSoldItselfIsNotWithdrawn(t *testing.T) {
 			s.adjustment("", 4, "delivery 4711")
 			s.adjustment(kind, -2, "staff")
 			s.sql(`UPDATE shop.stock SET sold = sold + 2`)
-			want := figures.Units{Offered: 10, Added: 4, Withdrawn: 2, SoldWithoutOrder: 2, Left: 12}
+			want := figures.Units{Offered: 10, Added: 4, Withdrawn: 2, Withheld: 2, Left: 12}
 			got := s.report()
 			same(t, "the units", want, got.Total.Units)
 			same(t, "the supplies", []salereport.Adjustment{{Kind: "supply", Units: 4, Reason: "delivery 4711"}, {Kind: string(kind), Units: -2, Reason: "staff"}},
 				got.SKUs[0].Adjustments, cmpopts.IgnoreFields(salereport.Adjustment{}, "Version", "Actor", "Last"))
 			if kind == transfer.Withheld {
 				s.adjustment(kind, 1, "restocked")
-				want.Withdrawn, want.SoldWithoutOrder, want.Left = 1, 1, 13
+				want.Withdrawn, want.Withheld, want.Left = 1, 1, 13
 				same(t, "after one was put back", want, s.report().Total.Units)
 			}
 		})
@@ -375,7 +375,7 @@ func TestRolledUnitsAreOfferedOnce(t *testing.T) {
 	}
 }
 
-func TestUnitsThatFollowARollAreNotAdded(t *testing.T) {
+func TestAStoredCarryIsNotAdded(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, 10)
 	s.buy("ann", "PAID", time.Second)
@@ -385,10 +385,12 @@ func TestUnitsThatFollowARollAreNotAdded(t *testing.T) {
 	saletest.Open(t, s.owner, s.db, s.scripts, s.scope, 8)
 	s.sql(`UPDATE seckill.scope_allocation SET current_since = now(); SELECT shop.cancel_order('o-bob')`)
 	operator := s.readerAs("seckill_operator")
-	request := transfer.SupplyRequest{ID: "carry", Key: s.scope.VersionID(), Units: 1, From: new(int64(1))}
+	request := transfer.SupplyRequest{ID: "carry", Key: s.scope.VersionID(), Units: 1}
 	s.must(operator.Postgres.BeginAdjustment(t.Context(), request, []transfer.Transfer{{
 		ID: "row", Key: request.Key, Donor: transfer.Shop, Amount: 1, Booked: 1, State: transfer.Out, RequestID: request.ID, Kind: transfer.Carried,
-	}}, pgstore.Backing{}))
+	}}))
+	s.sql(`UPDATE seckill.audit_log SET detail = detail || '{"from_version": 1}' WHERE action = 'supply_begun';
+		UPDATE shop.stock SET total = sold WHERE activity_version = 1`)
 	want := figures.Units{Offered: 10, Sold: 1, Left: 9, Paid: 1}
 	same(t, "while the unit is on its way", want, s.report().Total.Units)
 	s.must(operator.Redis.MoveUnits(t.Context(), []transfer.Move{{Scope: s.scope, TransferID: "row", Leg: transfer.LegIn, Target: 1}})[0].Err)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/report/figures"
-	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -17,9 +16,10 @@ type round struct {
 	units    figures.Units
 	returned figures.Count // units of cancelled orders that went back on sale
 	opened   bool          // gateways were sent to it
+	covered  bool          // a consistent reconciliation has found orders beyond a quota
 
 	replaced bool
-	lacked   figures.Count // see [lackedInSharedRow]
+	lacked   figures.Count // withheld because of a row that earlier rounds draw on too
 	unsold   figures.Count // see [correctRounds]
 }
 
@@ -35,26 +35,16 @@ func addToRound(rounds []*round, v *version, share tally) []*round {
 	r.last = v
 	r.units.Add(share.Units)
 	r.returned += max(share.Daemon.Returned, 0)
-	r.lacked += lackedInSharedRow(v.sku.stock, v.Version)
 	r.opened = r.opened || !v.buckets[0].CurrentSince.IsZero()
 
+	found := v.counted.Reconciliation
+	r.covered = r.covered || (found.Verdict == reconcile.VerdictConsistent && found.Findings[reconcile.CheckOversold] > 0)
+
+	if v.sku.stock.RowServedEarlier[v.Version] {
+		r.lacked += share.Units.Withheld
+	}
+
 	return rounds
-}
-
-// lackedInSharedRow is the units that a version lost because its stock row lacked them. It is 0 for a row of its own,
-// from which no earlier round's late payment can take a unit.
-func lackedInSharedRow(stock figures.Stock, version int64) (units figures.Count) {
-	if !stock.RowServedEarlier[version] {
-		return 0
-	}
-
-	for _, a := range stock.Adjustments {
-		if a.Version == version && (a.Kind == transfer.Withheld || a.Kind == transfer.Followed) {
-			units -= figures.Count(a.Units)
-		}
-	}
-
-	return units
 }
 
 // endReplacedRounds lists the unsold units of replaced rounds among the SKU's adjustments, and returns what to add to its units.
@@ -112,7 +102,7 @@ func (r *round) leftOver() figures.Count {
 		return r.units.Left
 	}
 
-	return r.units.Total().Minus(figures.Sum(r.units.Sold, r.units.SoldWithoutOrder))
+	return r.units.Total().Minus(figures.Sum(r.units.Sold, r.units.Withheld))
 }
 
 // withdrawHeld withdraws up to limit units that the round's cancelled orders hold, and returns their number.
@@ -130,7 +120,7 @@ func (r *round) withdrawHeld(limit figures.Count, correction *figures.Units) fig
 }
 
 // coverLatePayments cancels out the two traces of an earlier round's late payment. If that round has 6 orders for 5 units,
-// this one has withheld a unit as sold without an order. That unit is neither withdrawn nor unexplained, but simply sold.
+// this one has withheld a unit. That unit is neither withheld nor unexplained, but simply sold.
 func (r *round) coverLatePayments(earlier *round, correction *figures.Units) {
 	if earlier.units.Unexplained == figures.Unknown {
 		return
@@ -141,23 +131,19 @@ func (r *round) coverLatePayments(earlier *round, correction *figures.Units) {
 		return
 	}
 
-	withoutOrder := min(units, r.units.SoldWithoutOrder)
-	correction.Add(figures.Units{Withdrawn: -units, SoldWithoutOrder: -withoutOrder})
+	correction.Add(figures.Units{Withdrawn: -units, Withheld: -units})
 
 	earlier.units.Unexplained += units
 	earlier.returned -= units
 	r.lacked -= units
-	r.units.SoldWithoutOrder -= withoutOrder
+	r.units.Withheld -= units
 }
 
 // paidBeyondQuota returns what to add to the sum of the rounds for late payments that the shop's other stock has covered.
 // An oversale is such a one if the reconciliation has found it, and is consistent all the same.
 func paidBeyondQuota(rounds []*round) (correction figures.Units) {
 	for _, r := range rounds {
-		found := r.last.counted.Reconciliation
-		covered := found.Verdict == reconcile.VerdictConsistent && found.Findings[reconcile.CheckOversold] > 0
-
-		if excess := -r.units.Unexplained; covered && r.units.Unexplained != figures.Unknown && excess > 0 {
+		if excess := -r.units.Unexplained; r.covered && r.units.Unexplained != figures.Unknown && excess > 0 {
 			correction.Add(figures.Units{Added: excess, PaidBeyondQuota: excess})
 		}
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/transfer"
 )
 
 func sumOfRounds(rounds ...*round) (sum figures.Units) {
@@ -49,12 +48,12 @@ func TestOnlyALatePaymentExplainsARoundsExcessOrder(t *testing.T) {
 	t.Parallel()
 
 	for returned, want := range []figures.Units{
-		{Offered: 25, Withdrawn: 1, SoldWithoutOrder: 1, Sold: 6, Left: 19, Unexplained: -1},
+		{Offered: 25, Withdrawn: 1, Withheld: 1, Sold: 6, Left: 19, Unexplained: -1},
 		{Offered: 25, Sold: 6, Left: 19},
 	} {
 		got := sumOfRounds(
 			&round{units: figures.Units{Offered: 5, Sold: 6}, returned: figures.Count(returned)},
-			&round{units: figures.Units{Offered: 20, Withdrawn: 1, SoldWithoutOrder: 1, Left: 19}, lacked: 1})
+			&round{units: figures.Units{Offered: 20, Withdrawn: 1, Withheld: 1, Left: 19}, lacked: 1})
 		if got != want {
 			t.Errorf("%d returned: %+v, want %+v", returned, got, want)
 		}
@@ -65,11 +64,11 @@ func TestAWriteOffInARowOfItsOwnCoversNoEarlierOversale(t *testing.T) {
 	t.Parallel()
 
 	for shared, want := range map[bool]figures.Count{true: 1, false: 0} {
-		var stock figures.Stock
-		stock.Adjustments = []pgstore.Adjustment{{Version: 2, Kind: transfer.Followed, Units: -1}}
-		stock.RowServedEarlier = map[int64]bool{2: shared}
+		var sku skuReading
+		sku.stock.RowServedEarlier = map[int64]bool{0: shared}
+		v := &version{sku: &sku, buckets: []pgstore.RegisteredScope{{}}}
 
-		if got := lackedInSharedRow(stock, 2); got != want {
+		if got := addToRound(nil, v, tally{Units: figures.Units{Withdrawn: 1, Withheld: 1}})[0].lacked; got != want {
 			t.Errorf("shared row %t: %d units can cover a late payment, want %d", shared, got, want)
 		}
 	}
@@ -81,7 +80,7 @@ func TestALostRoundsUnitsCountOnce(t *testing.T) {
 
 	for sold := range figures.Count(18) {
 		for byHand := range figures.Count(3) {
-			lost := figures.Units{Offered: 20, Sold: sold, Withdrawn: byHand, SoldWithoutOrder: byHand, Left: figures.Unknown, HeldByCancelled: figures.Unknown}
+			lost := figures.Units{Offered: 20, Sold: sold, Withdrawn: byHand, Withheld: byHand, Left: figures.Unknown, HeldByCancelled: figures.Unknown}
 			rest := 20 - sold - byHand
 
 			got := sumOfRounds(&round{units: lost}, &round{units: figures.Units{Offered: rest, Left: rest}})

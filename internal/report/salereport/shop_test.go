@@ -15,7 +15,6 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/services"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/migrations"
@@ -192,7 +191,7 @@ func (s *shop) adjustment(kind transfer.SupplyKind, units int64, reason string) 
 		row.Donor, row.Receiver, row.Amount, leg = 0, transfer.Shop, -units, transfer.LegOut
 	}
 	row.Booked = row.Amount
-	s.must(operator.Postgres.BeginAdjustment(s.t.Context(), transfer.SupplyRequest{ID: id, Key: row.Key, Units: units}, []transfer.Transfer{row}, pgstore.Backing{}))
+	s.must(operator.Postgres.BeginAdjustment(s.t.Context(), transfer.SupplyRequest{ID: id, Key: row.Key, Units: units}, []transfer.Transfer{row}))
 	s.must(operator.Redis.MoveUnits(s.t.Context(), []transfer.Move{{Scope: s.scope, TransferID: id, Leg: leg, Target: row.Amount}})[0].Err)
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -205,9 +204,6 @@ func (r *Reader) countDue(ctx context.Context, d pgstore.DueSaleReport) (unsaved
 	if v.source == OrdersOnly {
 		return unsaved{}, errors.Join(errors.New("its keys are not in Redis"), v.away)
 	}
-
-	_ = figures.ReadShopRows(ctx, r.Postgres, []*figures.Stock{&s.stock}) // a broken stock view must not lose the report
-	v.counted.SharedRow = v.sharedRow()
 
 	v.counted.SeenOrders, v.counted.SeenStock = d.SeenOrders, ""
 	if v.whole() && !v.counted.InMotion {

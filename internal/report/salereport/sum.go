@@ -87,10 +87,10 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 			fresh -= max(figures.Count(b.Total)-handedOn, 0)
 		}
 		c.Daemon.SoldAgain = v.counted.soldBeyond(fresh)
-		if share.Rolled { // the units of its cancelled orders have gone back on sale, except for those still held or written off
-			c.Daemon.Returned = max(c.Daemon.Returned, c.Buyers.Cancelled.Minus(c.Units.HeldByCancelled).Minus(share.WrittenOff))
-			sku.listWriteOff(v, share.WrittenOff)
-			neverTaken[b.Successor] = max(fresh+share.Surplus-max(c.reservations(), 0), 0)
+		if share.Rolled { // the units of its cancelled orders have gone back on sale, except for those still held
+			c.Daemon.Returned = max(c.Daemon.Returned, c.Buyers.Cancelled.Minus(c.Units.HeldByCancelled))
+			s.listHandedOver(&sku, v, share)
+			neverTaken[b.Successor] = max(fresh+share.Surplus+share.PassedOn-max(c.reservations(), 0), 0)
 		}
 		if s.isDropped(v, &c) {
 			drop(&sku, v, &c)
@@ -125,13 +125,17 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 	return sku, total
 }
 
-// listWriteOff makes the adjustments add up to the withdrawn units.
-func (s *SKU) listWriteOff(v *version, units figures.Count) {
-	if units > 0 {
-		s.Adjustments = append(s.Adjustments, Adjustment{
-			Version: v.Version, Kind: string(transfer.Followed), Units: -units, Last: v.counted.At,
-			Reason: "the shop's total no longer has these units of cancelled orders",
+// listHandedOver lists what a rolled version no longer counts, so that the adjustments add up to the SKU's figures.
+func (s *skuReading) listHandedOver(sku *SKU, v *version, share figures.Share) {
+	rolledAt := s.sellsUntil(v).UTC()
+
+	if share.PassedOn > 0 {
+		sku.Adjustments = append(sku.Adjustments, Adjustment{
+			Version: v.Version, Kind: string(transfer.Withheld), Units: share.PassedOn, Last: rolledAt, Reason: "the roll has passed these units on",
 		})
+	}
+	if share.Resold > 0 {
+		sku.Adjustments = append(sku.Adjustments, Adjustment{Version: v.Version, Kind: kindReplaced, Units: -share.Resold, Last: rolledAt})
 	}
 }
 
@@ -139,10 +143,7 @@ func (s *SKU) listWriteOff(v *version, units figures.Count) {
 func (s *skuReading) counts() []figures.Counted {
 	counts := make([]figures.Counted, len(s.versions))
 	for i, v := range s.versions {
-		counts[i] = figures.Counted{Buckets: v.buckets, Units: v.counted.Units, Cancelled: v.counted.Buyers.Cancelled, NotInRedis: figures.Unknown, SharedRow: v.sharedRow()}
-		if v.whole() {
-			counts[i].NotInRedis = v.notInRedis()
-		}
+		counts[i] = figures.Counted{Buckets: v.buckets, Units: v.counted.Units, Cancelled: v.counted.Buyers.Cancelled}
 	}
 	return counts
 }

@@ -1,7 +1,6 @@
 package salereport
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -74,22 +73,6 @@ func (v *version) stockMark() string {
 func (v *version) final() bool {
 	retention := v.buckets[0].RetentionUntil
 	return v.source == Stored && time.Now().After(retention) && v.storedAt.After(retention.Add(-lastLead))
-}
-
-// sharedRow is [figures.Stock.SharedRow] as of the sale's end. What the shop does with the row later is no part of the sale.
-func (v *version) sharedRow() *figures.Row {
-	now := v.sku.stock.SharedRow(v.buckets[0])
-
-	switch {
-	case v.stored == nil:
-		return now
-	case v.final():
-		return v.stored.SharedRow
-	case slices.ContainsFunc(v.buckets, v.soldSinceStored):
-		return cmp.Or(now, v.stored.SharedRow)
-	default:
-		return cmp.Or(v.stored.SharedRow, now)
-	}
 }
 
 // soldSinceStored reports whether the bucket may have been on sale after the report was stored, as when a sale is extended.

@@ -13,8 +13,8 @@ const kindRollOpened = "roll_opened"
 
 // withRolls rewrites the records that are steps of a roll.
 //
-// Only a roll of shop.stock writes an audit entry of its own. Any other roll closes the old version, registers the new
-// one and later activates it, which would read as "closed", "created" and "resumed". The registry shows that these were a roll.
+// A roll closes the old version, registers the new one and activates it, which would read as "closed", "created" and
+// "resumed". The registry shows that these were a roll, also for those before 0.12.0 that wrote no audit entry of their own.
 func withRolls(records []record, scopes []pgstore.RegisteredScope) (told []record) {
 	registered := map[reservation.VersionID]pgstore.RegisteredScope{}
 	predecessors := map[reservation.VersionID]reservation.VersionID{}

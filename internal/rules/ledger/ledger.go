@@ -1,177 +1,122 @@
 package ledger
 
-import "slices"
-
-// Version holds the facts about one version of a SKU.
-type Version struct {
-	Number    int64
-	Successor int64  // the version to which a roll has moved its unsold units; 0: none
-	Kept      int64  // the units that stay with it after that roll
-	Gave      int64  // the units that were carried from it since, less those repaid to it
-	LeftOut   int64  // by how much the sum of the totals fell during that roll
-	Layout    Layout // as recorded for that roll
-
-	Units    int64 // its allocation, with all stock adjustments
-	Withheld int64 // withdrawn because the shop counts them as sold
-	Followed int64 // withdrawn because the shop has fewer
-
-	WrittenOff int64 // the part of Followed that the daemon took from cancelled orders, and may put back
-
-	RepaidInRow int64 // given back to rolled versions while its row still had them
-
-	Active, Cancelled int64 // orders
-	Unknown           int64 // orders that may be active; they never cause an oversale, and never free a unit
-
-	Row *Row // nil: the stock view shows none
-	// RowServedEarlier means that the shop has one row for the SKU, and that the SKU had a version before this one.
-	RowServedEarlier bool
-	earlierSales     int64 // see [Chain.EarlierSales]
-
-	unplaced int64 // see [Evidence]
-}
-
-// Row is a row of the shop's stock table.
+// Row is a row of the shop's stock view.
 type Row struct {
-	Total, Sold int64
-	// FreeOnly means that the stock view shows only the free units. Total and Sold then mean nothing on their own.
-	FreeOnly bool
+	Total, Sold int64 // the counter; both are 0 with FreeOnly
+	Free        int64 // the view's column of that name, if HasFree
+	HasFree     bool
+	FreeOnly    bool // the view has no counter
 }
 
-// Free is the units that the row has left. Below zero, it is overdrawn.
-func (r Row) Free() int64 { return r.Total - r.Sold }
+// FreeRow is the row of a view that shows only the free units.
+func FreeRow(free int64) *Row { return &Row{Free: free, HasFree: true, FreeOnly: true} }
 
-// Chain is the versions that rolls have joined, oldest first. Only the last can be on sale.
-type Chain []Version
-
-// ChainOf returns the chain of the numbered version, or nil if that is not among the versions, which are sorted by number.
-// They hold only what the registry knows: see [Chain.With].
-func ChainOf(versions []Version, number int64) Chain {
-	at := slices.IndexFunc(versions, func(v Version) bool { return v.Number == number })
-	if at < 0 {
-		return nil
+// Unsold is the free units by the row alone. Below zero, it is overdrawn.
+func (r Row) Unsold() int64 {
+	if r.HasFree {
+		return r.Free
 	}
-	chain := Chain{versions[at]}
-	for _, v := range versions[at+1:] {
-		if v.Number == chain.Last().Successor {
-			chain = append(chain, v)
-		}
-	}
-	slices.Reverse(chain)
-	for _, v := range slices.Backward(versions[:at]) {
-		if v.Successor == chain.Last().Number {
-			chain = append(chain, v)
-		}
-	}
-	slices.Reverse(chain)
-	return chain
+	return r.Total - r.Sold
 }
 
-// Last returns the newest version. The chain must not be empty.
-func (c Chain) Last() Version { return c[len(c)-1] }
-
-// Find returns the numbered version, or nil.
-func (c Chain) Find(number int64) *Version {
-	if at := slices.IndexFunc(c, func(v Version) bool { return v.Number == number }); at >= 0 {
-		return &c[at]
-	}
-	return nil
+// HeldByCancelled is how many of a version's units its cancelled orders may hold: those that the counter does not show as
+// free, and that no other order holds. Of 100 units with 60 active orders, a row of 100/64 (total/sold) leaves them 4.
+func (r Row) HeldByCancelled(units, heldByOthers int64) int64 {
+	notInTotal := max(units-r.Total, 0)
+	return max(r.Sold+notInTotal-heldByOthers, 0)
 }
 
-func (c Chain) rolled() []Version { return c[:max(len(c)-1, 0)] }
-
-// AffectedByRoll reports whether a roll has joined several versions, or the only one has repaid units to a version whose
-// retention has ended since. It needs no orders.
-func (c Chain) AffectedByRoll() bool { return len(c) > 1 || c.RepaidInRow() > 0 }
-
-// Stock is how many active orders the chain can serve.
-func (c Chain) Stock() int64 { return c.books().stock() }
-
-// Active counts the active orders of all versions.
-func (c Chain) Active() (orders int64) {
-	for _, v := range c {
-		orders += v.Active
-	}
-	return orders
+// Orders counts those of one version.
+type Orders struct {
+	Active, Cancelled int64
+	Unknown           int64 // may be active; they never cause an oversale, and never free a unit
 }
 
-// Room is how many more orders the chain can serve. Below zero it is oversold.
-func (c Chain) Room() int64 { return c.Stock() - c.Active() }
+// Standing counts the orders that need a unit, or may.
+func (o Orders) Standing() int64 { return o.Active + o.Unknown }
 
-// Granted is what operators have put on sale in the version: its units, with those that were withdrawn to match the shop.
-func (v Version) Granted() int64 { return v.Units + v.Withheld + v.Followed }
+// Version is what PostgreSQL knows of one version of a SKU.
+type Version struct {
+	Number   int64
+	Quota    int64 // of a rolled version: the units that it has kept
+	Withheld int64 // the part of the quota that is off sale because the shop lacks it
+	Rolled   bool  // a later version has its unsold units, although Redis still shows them here
+	Orders
 
-// soldWithoutOrder counts units that were sold offline or not restocked, or whose order is archived.
-func (v Version) soldWithoutOrder() int64 {
-	if v.Row == nil {
-		return max(v.Withheld, 0) // release 0.3.0 could store a negative number
-	}
-	return max(v.Row.Sold-v.Active-v.Unknown, 0)
+	Row       *Row  // nil: the stock view shows none, which sets no limit
+	Overdraft int64 // what the SKU's other rows have sold beyond their totals
 }
 
-// free is the unsold units of the version's row. A counter below the orders is not believed.
-func (v Version) free() int64 { return max(v.Row.Total-max(v.Row.Sold, v.orders()), 0) }
+// Units is what Redis has been given.
+func (v Version) Units() int64 { return v.Quota - v.Withheld }
 
-// balance is the free units of the version's row, or below zero its overdraft. Orders of unknown status overdraw nothing.
-func (v Version) balance() int64 {
+// Free is the shop's stock, which needs a row. A counter below the orders is not believed, so a row of 100/18 (total/sold)
+// with 20 orders has 80 free. Beside an older row of 20/25, it has 75.
+func (v Version) Free() int64 {
+	if v.Row.HasFree {
+		return v.Row.Free
+	}
+	return v.Row.Total - max(v.Row.Sold, v.Standing()) - v.Overdraft
+}
+
+// unsold is the part of the quota that no order has. Late payments can take it below zero.
+func (v Version) unsold() int64 { return v.Quota - v.Standing() }
+
+// Target is how many units Redis should offer.
+func (v Version) Target() int64 {
+	units := v.unsold()
+	if v.Row != nil {
+		units = min(units, v.Free())
+	}
+	return max(units, 0)
+}
+
+// Shortage is the part of the unsold quota that the shop lacks.
+func (v Version) Shortage() int64 { return max(v.unsold()-v.Target(), 0) }
+
+// Surplus is the free units beyond the unsold quota, or 0 without a row. With a quota of 10 and 4 orders, it is 98 for 104 free
+// units, and -2 for 4.
+func (v Version) Surplus() int64 {
 	if v.Row == nil {
 		return 0
 	}
-	if sold := max(v.Row.Sold, v.Active); sold > v.Row.Total {
-		return v.Row.Total - sold
-	}
-	return v.free()
+	return v.Free() - v.unsold()
 }
 
-// orders counts those that hold a unit, or may.
-func (v Version) orders() int64 { return v.Active + v.Unknown }
+// Excess is the active orders beyond the quota.
+func (v Version) Excess() int64 { return max(v.Active-v.Quota, 0) }
 
-// had is the kept units of a rolled version that its orders account for. An archived order frees none.
-func (v Version) had() int64 { return min(v.Kept, v.Active+v.Unknown+v.Cancelled) }
-
-// Capacity is how many active orders a rolled version can certainly serve.
-func (v Version) Capacity() int64 { return min(v.had(), v.Usable()) }
-
-// Usable is how many of a rolled version's kept units are not sold without an order.
-func (v Version) Usable() int64 { return v.Kept - v.soldWithoutOrder() }
-
-// Shortfall is how many of the numbered version's orders must go without a unit, although Redis may show one: it has
-// moved to a later version, or the shop lacks it. A row of 76/74 beside an old one of 20/25 lacks 3.
-func (c Chain) Shortfall(number int64) int64 {
-	switch v := c.Shares().Find(number); {
-	case v == nil:
-		return 0
-	case v.Successor != 0:
-		return max(v.Active+v.Unknown-v.Capacity(), 0)
+// Shortfall is how many orders must go without a unit, although Redis may show one: a later version has it, or the shop lacks it.
+func (v Version) Shortfall() int64 {
+	switch {
+	case v.Rolled:
+		return max(-v.unsold(), 0)
 	case v.Row != nil:
-		sold := max(v.Row.Sold, v.orders()) + c.Overdraft()
-		return max(sold-v.Row.Total, 0)
+		return max(-v.Free(), 0)
 	default:
 		return 0
 	}
 }
 
-// SoldRange returns the values that the counter of a version's row may have. It may or may not include cancelled orders,
-// also those of rolled versions that share the row, and it may differ from the orders by what is booked.
-func (c Chain) SoldRange(v Version, booked int64) (least, most int64) {
-	cancelled := v.Cancelled
-	if c.SharesRow() && v.Number == c.Last().Number {
-		for _, earlier := range c.rolled() {
-			cancelled += earlier.Cancelled
-		}
+// Few reports whether so many units are too few to trouble an operator: 5 of a quota of 200, or 30 of 3,000.
+func (v Version) Few(units int64) bool { return units <= max(5, v.Quota/100) }
+
+// Totals are what a shop with a row per version writes during a roll.
+type Totals struct{ Old, New int64 }
+
+// Totals divides the row of a closed version, whose successor has the quota next. The new row gets only goods that exist:
+// for a quota of 80, a row of 100/23 (total/sold) becomes 23 and 77. Without a counter, it divides the quota.
+func (v Version) Totals(next int64) Totals {
+	if v.Row == nil || v.Row.FreeOnly {
+		return Totals{Old: v.Quota - next, New: next}
 	}
-	return v.Active + min(booked, 0), v.orders() + max(cancelled, booked)
+
+	moved := upTo(next, v.Row.Total-max(v.Row.Sold, v.Standing()))
+	return Totals{Old: v.Row.Total - moved, New: moved}
 }
 
-// Stranded is how many units the cancelled orders of a rolled version can still hold. Redis shows more of them, because a
-// unit that moves to a later version keeps its reservation in the old one.
-func (v Version) Stranded() int64 { return max(v.Kept-v.Active, 0) }
-
-// Spare is how many more units the buckets of a rolled version may use, beyond those that are taken. Redis still shows
-// the successor's units there.
-func (v Version) Spare(taken int64) int64 { return v.Usable() - taken }
-
-// HeldByCancelled is how many of a version's units its cancelled orders may hold: those that the shop's row does not have
-// free, and that no other order holds.
-func (r Row) HeldByCancelled(units, heldByOthers int64) int64 {
-	return max(r.Sold+max(units-r.Total, 0)-heldByOthers, 0)
+// upTo caps units at a limit, and never returns less than zero.
+func upTo(units, limit int64) int64 {
+	capped := min(units, limit)
+	return max(capped, 0)
 }

@@ -2,293 +2,287 @@ package ledger_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 )
 
-type moves = []ledger.Move
+func equal(t *testing.T, what string, got, want any) {
+	t.Helper()
 
-func row(total, sold int64) *ledger.Row { return &ledger.Row{Total: total, Sold: sold} }
-
-// rolled is a sale of 100 units that was rolled with 80. Of its first 30 orders, 10 were cancelled before the roll.
-func rolled(change func(old, next *ledger.Version)) ledger.Chain {
-	chain := ledger.Chain{
-		{Number: 1, Successor: 2, Kept: 20, Units: 100, Active: 20, Cancelled: 10},
-		{Number: 2, Units: 80},
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("%s (-want +got):\n%s", what, diff)
 	}
-	change(&chain[0], &chain[1])
-	return chain
 }
 
-func paidLate(change func(old, next *ledger.Version)) ledger.Chain {
-	return rolled(func(old, next *ledger.Version) {
-		old.Active, old.Cancelled = 30, 0
-		change(old, next)
-	})
+func counter(total, sold int64) *ledger.Row { return &ledger.Row{Total: total, Sold: sold} }
+
+func version(quota, active int64, row *ledger.Row) ledger.Version {
+	return ledger.Version{Quota: quota, Orders: ledger.Orders{Active: active}, Row: row}
 }
 
-func carried(c ledger.Chain) (all moves) {
-	for _, carry := range c.Carries() {
-		all = append(all, carry.Move)
-	}
-	return all
-}
-
-func TestRoomAndMoves(t *testing.T) {
+// This is the table of the package's documentation, for each form of the stock view.
+func TestRedisOffersTheQuotaAsFarAsTheShopHasIt(t *testing.T) {
 	t.Parallel()
-	type v = ledger.Version
-	for name, c := range map[string]struct {
-		chain                 ledger.Chain
-		room                  int64
-		leftovers, repayments moves
+
+	steps := []struct {
+		event                      string
+		active, cancelled          int64 // the change
+		total, sold                int64
+		withheld, holding, offered int64
 	}{
-		"one version":                         {chain: ledger.Chain{{Units: 100, Active: 40}}, room: 60},
-		"one version, oversold":               {chain: ledger.Chain{{Units: 100, Active: 101}}, room: -1},
-		"a lowered total is no oversale":      {chain: ledger.Chain{{Units: 100, Active: 40, Row: row(30, 40)}}, room: 60},
-		"a raised total is no stock":          {chain: ledger.Chain{{Units: 100, Active: 101, Row: row(120, 101)}}, room: -1},
-		"a refunded order is active again":    {chain: ledger.Chain{{Units: 99, Withheld: 1, Active: 100, Row: row(100, 100)}}},
-		"a withheld unit that is still sold":  {chain: ledger.Chain{{Units: 99, Withheld: 1, Active: 100, Row: row(100, 101)}}, room: -1},
-		"more was put back than was withheld": {chain: ledger.Chain{{Units: 102, Withheld: -2, Active: 40, Row: row(100, 40)}}, room: 62},
+		{"60 buyers order", 60, 0, 100, 60, 0, 0, 40},
+		{"staff sell 3 by hand", 0, 0, 100, 63, 3, 0, 37},
+		{"10 cancel, and one unit is written off", -10, 10, 99, 53, 3, 1, 46},
+		{"a wrong view calls 20 paid orders inactive", -20, 20, 99, 53, 3, 21, 46},
+		{"the view is mended, and 100 are delivered", 20, -20, 199, 53, 0, 0, 50},
+	}
 
-		"a roll": {chain: rolled(func(_, _ *v) {}), room: 80},
-		"cancelled after the roll": {
-			chain: rolled(func(old, _ *v) { old.Active, old.Cancelled = 17, 13 }), room: 83, leftovers: moves{{1, 3}},
-		},
-		"cancelled and not restocked": {
-			chain: rolled(func(old, next *v) { old.Active, old.Cancelled, old.Row, next.Row = 17, 13, row(20, 19), row(80, 0) }),
-			room:  81, leftovers: moves{{1, 1}},
-		},
-		"archived orders free no unit": {chain: rolled(func(old, _ *v) { old.Active, old.Cancelled = 5, 0 }), room: 80},
-		"an unknown status frees no unit, and causes no debt": {
-			chain: rolled(func(old, next *v) { old.Active, old.Unknown, old.Row, next.Row = 15, 5, row(20, 20), row(80, 0) }), room: 85,
-		},
-		"withheld units of a deleted row stay sold": {chain: rolled(func(old, _ *v) { old.Kept, old.Withheld = 23, 3 }), room: 80},
-		"a row that was capped by raising its counter": {
-			chain: rolled(func(old, next *v) { old.Row, next.Row = row(100, 100), row(80, 0) }), room: 80,
-		},
-
-		"paid late without a view": {chain: paidLate(func(_, _ *v) {}), room: 70, repayments: moves{{1, 10}}},
-		"paid late, and the counter missed it": {
-			chain: paidLate(func(old, next *v) { old.Row, next.Row = row(20, 20), row(80, 0) }), room: 70, repayments: moves{{1, 10}},
-		},
-		"paid late from a raised total": {
-			chain: paidLate(func(old, next *v) { old.Row, next.Row = row(30, 30), row(80, 0) }), room: 70, repayments: moves{{1, 10}},
-		},
-		"paid late, and Redis has followed the shop": {
-			chain: paidLate(func(old, next *v) { old.Row, next.Row, next.Units, next.Followed = row(30, 30), row(70, 0), 70, 10 }), room: 70,
-		},
-		"paid late, and repaid": {chain: paidLate(func(old, next *v) { old.Kept, next.Units = 30, 70 }), room: 70},
-		"paid late beside four unsold units": {
-			chain: paidLate(func(_, next *v) { next.Active = 76 }), room: -6, repayments: moves{{1, 4}},
-		},
-
-		"one row under the first version": {chain: rolled(func(old, next *v) { old.Row, next.Active = row(100, 50), 30 }), room: 50},
-		"one row under the last version": {
-			chain: paidLate(func(_, next *v) { next.Row, next.Active = row(100, 35), 5 }), room: 65, repayments: moves{{1, 10}},
-		},
-		"one row under each version": {
-			chain: rolled(func(old, next *v) { old.Row, next.Row, next.Active = row(100, 50), row(100, 50), 30 }), room: 50,
-		},
-
-		"an order that names no version may hold the unit": {
-			chain: func() ledger.Chain {
-				chain := rolled(func(old, _ *v) { old.Active, old.Cancelled = 17, 13 })
-				e := evidenceIn(chain)
-				e.Unplaced = 1
-				chain = chain.With(e)
-				return chain
-			}(),
-			room: 83, leftovers: moves{{1, 2}},
-		},
-		"deleted, and free in the old row": {
-			chain: rolled(func(old, next *v) { old.Active, old.Cancelled, old.Row, next.Row = 17, 0, row(20, 18), row(80, 0) }),
-			room:  82, leftovers: moves{{1, 2}},
-		},
-		"a leftover covers the debt of another version": {
-			chain: ledger.Chain{
-				{Number: 1, Successor: 2, Kept: 2, Active: 3},
-				{Number: 2, Successor: 3, Kept: 5, Active: 2, Cancelled: 3},
-				{Number: 3, Units: 4},
-			},
-			room: 6, leftovers: moves{{2, 2}},
-		},
-		"the oldest debt is repaid first": {
-			chain: ledger.Chain{{Number: 1, Successor: 2, Kept: 2, Active: 4}, {Number: 2, Successor: 3, Active: 2}, {Number: 3, Units: 3}},
-			room:  -1, repayments: moves{{1, 2}, {2, 1}},
+	for form, rowOf := range map[string]func(total, sold int64) *ledger.Row{
+		"counter": counter,
+		"free":    func(total, sold int64) *ledger.Row { return ledger.FreeRow(total - sold) },
+		"both": func(total, sold int64) *ledger.Row {
+			return &ledger.Row{Total: 1000, Sold: sold, Free: total - sold, HasFree: true}
 		},
 	} {
-		last := c.chain.Last()
-		got := []any{c.chain.Room(), carried(c.chain), c.chain.Repayments(last.Units-last.Active, 0)}
-		if diff := cmp.Diff([]any{c.room, c.leftovers, c.repayments}, got); diff != "" {
-			t.Errorf("%s: room, leftovers and repayments (-want +got):\n%s", name, diff)
+		sale := ledger.Sale{Version: version(100, 0, nil)}
+
+		for _, step := range steps {
+			sale.Active += step.active
+			sale.Holding += step.cancelled
+			sale.Row = rowOf(step.total, step.sold)
+
+			move := sale.Move(sale.Gap(), true)
+			sale.Withheld += move.Withhold - move.Restore
+			sale.Holding -= move.Return
+
+			got := []int64{sale.Withheld, sale.Holding, sale.Offered(), sale.Gap()}
+			equal(t, form+": "+step.event, got, []int64{step.withheld, step.holding, step.offered, 0})
 		}
 	}
 }
 
-func TestACarrySaysWhichRowHasItsUnits(t *testing.T) {
+func TestTheTarget(t *testing.T) {
 	t.Parallel()
+
+	overdrawn := version(100, 20, counter(100, 18))
+	overdrawn.Overdraft = 5
+	unknown := version(100, 20, counter(100, 20))
+	unknown.Unknown = 2
+	freeBesideOverdraft := version(100, 20, ledger.FreeRow(50))
+	freeBesideOverdraft.Overdraft = 5
+
 	for name, c := range map[string]struct {
-		old, next *ledger.Row
-		delivered int64
-		want      []int64 // in the old row, arrived
+		ledger.Version
+		target, shortage, surplus int64
 	}{
-		"the old one":                {row(20, 17), row(80, 0), 0, []int64{3, 0}},
-		"the new one":                {row(17, 17), row(83, 0), 0, []int64{0, 3}},
-		"each has one, one is lost":  {row(18, 17), row(81, 0), 0, []int64{1, 1}},
-		"followed as a delivery":     {row(17, 17), row(83, 0), 3, nil},
-		"the view lacks the old row": {nil, row(80, 0), 0, []int64{3, 0}},
+		"no view":                    {version(100, 20, nil), 80, 0, 0},
+		"a counter above the orders": {version(100, 20, counter(100, 23)), 77, 3, -3},
+		"a counter below them":       {version(100, 20, counter(95, 18)), 75, 5, -5},
+		"another row is overdrawn":   {overdrawn, 75, 5, -5},
+		"free includes all rows":     {freeBesideOverdraft, 50, 30, -30},
+		"orders of unknown status":   {unknown, 78, 0, 0},
+		"a surplus":                  {version(10, 4, ledger.FreeRow(104)), 6, 0, 98},
+		"less than nothing is free":  {version(10, 4, ledger.FreeRow(-3)), 0, 6, -9},
+		"more orders than the quota": {version(10, 13, ledger.FreeRow(7)), 0, 0, 10},
 	} {
-		chain := rolled(func(old, next *ledger.Version) {
-			old.Active, old.Cancelled, old.Row, old.Layout = 17, 13, c.old, ledger.SeparateLayout
-			next.Row = c.next
-			next.Units += c.delivered
-		})
-		if c.old != nil { // an earlier repayment must not hide the units that have arrived
-			chain[1].RepaidInRow = 3
-		}
-		var got []int64
-		for _, carry := range chain.Carries() {
-			got = append(got, carry.InOldRow(), carry.Arrived)
-		}
-		if diff := cmp.Diff(c.want, got); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
-		}
+		equal(t, name, []int64{c.Target(), c.Shortage(), c.Surplus()}, []int64{c.target, c.shortage, c.surplus})
 	}
 }
 
-func TestAddedStockPaysADebtFirst(t *testing.T) {
+// Of 100 units, 3 are withheld, 10 are with cancelled orders, and 50 with active ones. So Redis offers 37.
+func TestAMoveClosesTheLastingPartOfTheGap(t *testing.T) {
 	t.Parallel()
-	soldOut := paidLate(func(_, next *ledger.Version) { next.Active = 80 })
-	for added, want := range map[int64]int64{0: 0, 4: 4, 10: 10, 25: 10} {
-		if got := (ledger.Sale{Version: soldOut.Last(), Chain: soldOut}).Plan(false, ledger.Permission{Adding: added}).Repaid(); got != want {
-			t.Errorf("%d added: %d repaid, want %d", added, got, want)
-		}
-	}
-}
 
-func TestChainOf(t *testing.T) {
-	t.Parallel()
-	versions := []ledger.Version{{Number: 0, Successor: 1}, {Number: 1, Successor: 3}, {Number: 2}, {Number: 3}, {Number: 4, Successor: 9}}
-	for number, want := range map[int64][]int64{0: {0, 1, 3}, 1: {0, 1, 3}, 2: {2}, 3: {0, 1, 3}, 4: {4}, 9: nil} {
-		var got []int64
-		for _, v := range ledger.ChainOf(versions, number) {
-			got = append(got, v.Number)
-		}
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("version %d (-want +got):\n%s", number, diff)
-		}
-	}
-}
-
-func TestRowsThatAreMissingOrEqualByChanceAreNotShared(t *testing.T) {
-	t.Parallel()
-	type v = ledger.Version
-	for name, chain := range map[string]ledger.Chain{
-		"the new row was forgotten":        rolled(func(old, _ *v) { old.Row = row(20, 20) }),
-		"the old row was deleted":          rolled(func(_, next *v) { next.Row, next.Active = row(80, 5), 5 }),
-		"it was deleted beside a big one":  rolled(func(_, next *v) { next.Row, next.Active = row(580, 5), 5 }),
-		"one has refunded as many":         rolled(func(old, next *v) { old.Row, next.Row, next.Units, next.Cancelled = row(20, 20), row(20, 20), 20, 20 }),
-		"both versions have sold the same": rolled(func(old, next *v) { old.Row, next.Row, next.Units, next.Active = row(20, 20), row(20, 20), 20, 20 }),
-	} {
-		if chain.SharesRow() {
-			t.Errorf("%s: the row counts as shared", name)
-		}
-	}
-}
-
-func TestShortfall(t *testing.T) {
-	t.Parallel()
-	type v = ledger.Version
 	for name, c := range map[string]struct {
-		chain        ledger.Chain
-		number, want int64
+		free, lasting            int64
+		keepsCancelled, unsteady bool
+		want                     ledger.Move
 	}{
-		"its units have moved":      {paidLate(func(_, _ *v) {}), 1, 10},
-		"they were repaid":          {paidLate(func(old, _ *v) { old.Kept, old.Row = 30, row(20, 20) }), 1, 0},
-		"archived orders hold them": {rolled(func(old, next *v) { old.Active, old.Row, next.Row = 5, row(22, 22), row(80, 0) }), 1, 2},
-		"the shop lacks them":       {ledger.Chain{{Number: 1, Units: 10, Active: 9, Row: row(7, 7)}}, 1, 2},
-		"the shop is not visible":   {ledger.Chain{{Number: 1, Units: 10, Active: 11}}, 1, 0},
-		"an old row has sold them": {ledger.Chain{
-			{Number: 1, Successor: 2, Kept: 25, Active: 25, Row: row(20, 25)},
-			{Number: 2, Units: 75, Active: 74, Row: row(76, 74)},
-		}, 2, 3},
+		"no gap":                          {free: 37, lasting: 5},
+		"down":                            {free: 30, lasting: -7, want: ledger.Move{Withhold: 7}},
+		"a part has lasted":               {free: 30, lasting: -2, want: ledger.Move{Withhold: 2}},
+		"a part is over":                  {free: 35, lasting: -7, want: ledger.Move{Withhold: 2}},
+		"the gap has turned":              {free: 30, lasting: 7},
+		"cancelled orders come first":     {free: 46, lasting: 9, want: ledger.Move{Return: 9}},
+		"then withheld units":             {free: 49, lasting: 12, want: ledger.Move{Return: 10, Restore: 2}},
+		"never beyond the quota":          {free: 900, lasting: 863, want: ledger.Move{Return: 10, Restore: 3}},
+		"without reselling":               {free: 49, lasting: 12, keepsCancelled: true, want: ledger.Move{Restore: 3}},
+		"an unsteady count adds nothing":  {free: 49, lasting: 12, unsteady: true},
+		"an unsteady count still reduces": {free: 30, lasting: -7, unsteady: true, want: ledger.Move{Withhold: 7}},
 	} {
-		if got := c.chain.Shortfall(c.number); got != c.want {
-			t.Errorf("%s: got %d, want %d", name, got, c.want)
-		}
+		sale := ledger.Sale{Version: version(100, 50, ledger.FreeRow(c.free)), Holding: 10, Unsteady: c.unsteady}
+		sale.Withheld = 3
+
+		equal(t, name, sale.Move(c.lasting, !c.keepsCancelled), c.want)
 	}
 }
 
-func TestWhatARollMoves(t *testing.T) {
+// A closed bucket has 6 of 10 units.
+func TestIdleUnitsAreNeitherOfferedNorReplaced(t *testing.T) {
 	t.Parallel()
-	sale := ledger.Version{Units: 10, Active: 4}
-	visible := ledger.Version{Units: 10, Active: 4, Row: row(10, 4)}
-	for name, c := range map[string]struct {
-		ending ledger.Ending
-		want   int64
-	}{
-		"all that is available":          {ledger.Ending{Version: sale, Available: 6, Unheld: 6}, 6},
-		"not what a withdrawal awaits":   {ledger.Ending{Version: sale, Available: 6, Unheld: 6, Owed: 2}, 4},
-		"unless the shop has it free":    {ledger.Ending{Version: visible, Available: 6, Unheld: 6, Owed: 2, Registered: 10}, 6},
-		"not what was added by hand":     {ledger.Ending{Version: sale, Available: 9, Unheld: 6}, 6},
-		"not what a waiting order lacks": {ledger.Ending{Version: ledger.Version{Units: 10, Active: 5}, Available: 6, Unheld: 6}, 5},
-	} {
-		if got := c.ending.Unsold(); got != c.want {
-			t.Errorf("%s: got %d, want %d", name, got, c.want)
-		}
+
+	for free, want := range map[int64]ledger.Move{10: {}, 4: {}, 3: {Withhold: 1}} {
+		sale := ledger.Sale{Version: version(10, 0, ledger.FreeRow(free)), Idle: 6}
+		equal(t, "the move", sale.Move(sale.Gap(), true), want)
 	}
 }
 
-// The version has sold 10 of the 80 units in its row, and its predecessor has had 5 late payments.
-func TestARollSplitsTheReferenceRow(t *testing.T) {
+func TestAWaitingOrderMakesRoomForACancelledOnesUnit(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		old, own *ledger.Row
-		repaid   int64
-		want     ledger.Split
-	}{
-		"the shop has moved them":  {row(25, 25), row(75, 10), 5, ledger.Split{Kept: 10, Total: 65, OnSale: 65}},
-		"they are doubtful":        {row(25, 25), row(80, 10), 5, ledger.Split{Kept: 10, Doubtful: 5, Total: 65, OnSale: 65}},
-		"beside a delivery":        {row(25, 25), row(90, 10), 5, ledger.Split{Kept: 10, Doubtful: 5, Total: 75, OnSale: 75}},
-		"the shop has sold some":   {row(25, 25), row(80, 78), 5, ledger.Split{Kept: 75, Doubtful: 2}},
-		"the old row is overdrawn": {row(20, 25), row(80, 10), 5, ledger.Split{Kept: 10, Total: 70, OnSale: 65, RepaidInRow: 5}},
-		"and not yet repaid":       {row(20, 25), row(80, 10), 0, ledger.Split{Kept: 10, Total: 70, OnSale: 65}},
-	} {
-		chain := ledger.Chain{
-			{Number: 1, Successor: 2, Layout: ledger.ReferenceLayout, Kept: 20 + c.repaid, Active: 25, Row: c.old},
-			{Number: 2, Units: 80 - c.repaid, RepaidInRow: c.repaid, Active: 10, Row: c.own},
-		}
 
-		if got := chain.Split(*c.own, 80-c.repaid); got != c.want {
-			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+	sale := ledger.Sale{Version: version(10, 10, counter(10, 10)), Holding: 1}
+	equal(t, "the move", sale.Move(sale.Gap(), true), ledger.Move{Return: 1})
+}
+
+// Counts come every 5 seconds, and the grace is 10.
+func TestOnlyTheSmallestGapOfAGraceLasts(t *testing.T) {
+	t.Parallel()
+
+	const grace = 10 * time.Second
+	count := func(counts ...int64) (gaps ledger.Gaps) {
+		for i, gap := range counts {
+			gaps = gaps.Add(time.Unix(5*int64(i), 0), gap, grace)
 		}
+		return gaps
+	}
+
+	for name, c := range map[string]struct {
+		gaps ledger.Gaps
+		want int64
+	}{
+		"no count":                 {nil, 0},
+		"within the grace":         {count(12, 40), 0},
+		"the first":                {count(12, 40, 15), 12},
+		"the middle":               {count(-40, -12, -15), -12},
+		"the last":                 {count(40, 15, 12), 12},
+		"an older count has ended": {count(1, 12, 40, 15), 12},
+		"it has changed its sign":  {count(12, -3, 15), 0},
+		"it was closed once":       {count(12, 0, 15), 0},
+		"it has been moved":        {count(12, 40, 15).Moved(12), 0},
+		"a part has been moved":    {count(-12, -40, -15).Moved(-10), -2},
+		"the rest keeps its grace": {count(12, 40, 15).Moved(12).Add(time.Unix(15, 0), 5, grace), 3},
+	} {
+		equal(t, name, c.gaps.Lasting(grace), c.want)
 	}
 }
 
-// The row read 100/20 when its version closed.
-func TestTheTotalsOfARoll(t *testing.T) {
+func TestFewIsFiveUnitsOrOnePercent(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		old, next *ledger.Row
-		totals    *ledger.Totals
-		change    int64
-	}{
-		"after step 1":                 {old: row(100, 20), totals: &ledger.Totals{Old: 20, New: 80}},
-		"after another cancellation":   {old: row(100, 19), totals: &ledger.Totals{Old: 19, New: 81}},
-		"only the old row is capped":   {old: row(20, 20), totals: &ledger.Totals{Old: 20, New: 80}},
-		"after step 2":                 {old: row(20, 20), next: row(80, 0)},
-		"the new total is too low":     {old: row(20, 20), next: row(70, 0), change: -10},
-		"the new total is too high":    {old: row(20, 20), next: row(100, 0), change: 20},
-		"the old row is deleted":       {next: row(70, 0), change: -10},
-		"one row, under the new":       {next: row(100, 20)},
-		"one row, under both versions": {old: row(100, 20), next: row(100, 20)},
-	} {
-		readings := ledger.RollReadings{Closed: row(100, 20), Old: c.old, New: c.next}
 
-		if diff := cmp.Diff([]any{c.totals, c.change}, []any{readings.Totals(), readings.TotalsChange()}); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", name, diff)
+	for quota, limit := range map[int64]int64{0: 5, 200: 5, 599: 5, 600: 6, 3000: 30} {
+		v := ledger.Version{Quota: quota}
+		equal(t, "at the limit, and beyond", []bool{v.Few(limit), v.Few(limit + 1)}, []bool{true, false})
+	}
+}
+
+func TestOrdersThatMustGoWithoutAUnit(t *testing.T) {
+	t.Parallel()
+
+	rolled := version(10, 12, ledger.FreeRow(50))
+	rolled.Rolled = true
+	unknown := version(10, 9, nil)
+	unknown.Unknown = 3
+
+	for name, c := range map[string]struct {
+		ledger.Version
+		excess, shortfall int64
+	}{
+		"a later version has the units": {rolled, 2, 2},
+		"the shop has them":             {version(10, 12, counter(20, 12)), 2, 0},
+		"the shop lacks one":            {version(10, 9, counter(8, 9)), 0, 1},
+		"an unknown status":             {unknown, 0, 0},
+	} {
+		equal(t, name, []int64{c.Excess(), c.Shortfall()}, []int64{c.excess, c.shortfall})
+	}
+}
+
+func TestWhatAnOperatorCanAdd(t *testing.T) {
+	t.Parallel()
+
+	withheld := version(10, 6, counter(16, 6))
+	withheld.Withheld = 4
+
+	for name, c := range map[string]struct {
+		sale               ledger.Sale
+		keepsCancelled     bool
+		addable, delivered int64
+	}{
+		"a delivery":                    {sale: ledger.Sale{Version: version(10, 6, counter(15, 6))}, addable: 5, delivered: 5},
+		"withheld units come first":     {sale: ledger.Sale{Version: withheld}, addable: 6, delivered: 6},
+		"so do those that are resold":   {sale: ledger.Sale{Version: version(10, 6, counter(10, 6)), Holding: 2}},
+		"restocks that are not resold":  {sale: ledger.Sale{Version: version(10, 6, counter(10, 6)), Holding: 2}, keepsCancelled: true, addable: 2},
+		"a surplus is no delivery":      {sale: ledger.Sale{Version: version(10, 6, ledger.FreeRow(104))}, addable: 100},
+		"a shortage":                    {sale: ledger.Sale{Version: version(10, 6, counter(8, 6))}, addable: -2},
+		"idle units":                    {sale: ledger.Sale{Version: version(10, 6, counter(10, 6)), Idle: 3}, addable: 3},
+		"idle units that may be moving": {sale: ledger.Sale{Version: version(10, 6, counter(10, 6)), Idle: 3, Unsteady: true}},
+	} {
+		equal(t, name, []int64{c.sale.Addable(!c.keepsCancelled), c.sale.Delivered(!c.keepsCancelled)}, []int64{c.addable, c.delivered})
+	}
+}
+
+// A quota of 100 has 20 active orders and 3 withheld units.
+func TestARollDividesTheQuota(t *testing.T) {
+	t.Parallel()
+
+	sale := ledger.Sale{Version: version(100, 20, nil)}
+	sale.Withheld = 3
+
+	equal(t, "5 cancelled orders keep their units", sale.NextQuota(72, 0), int64(75))
+	equal(t, "a withdrawal still waits for 2", sale.NextQuota(72, 2), int64(73))
+	equal(t, "withdrawals wait for more than there is", sale.NextQuota(0, 9), int64(0))
+	equal(t, "Redis has lost the orders", sale.NextQuota(97, 0), int64(80))
+}
+
+func TestARollGivesTheNewRowOnlyGoodsThatExist(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		row  *ledger.Row
+		want ledger.Totals
+	}{
+		"as many as the quota":      {counter(100, 20), ledger.Totals{Old: 20, New: 80}},
+		"3 were sold by hand":       {counter(100, 23), ledger.Totals{Old: 23, New: 77}},
+		"a surplus stays":           {counter(150, 20), ledger.Totals{Old: 70, New: 80}},
+		"a counter below the order": {counter(90, 5), ledger.Totals{Old: 20, New: 70}},
+		"an overdrawn row":          {counter(15, 20), ledger.Totals{Old: 15}},
+		"no counter":                {ledger.FreeRow(7), ledger.Totals{Old: 20, New: 80}},
+		"no row":                    {nil, ledger.Totals{Old: 20, New: 80}},
+	} {
+		equal(t, name, version(100, 20, c.row).Totals(80), c.want)
+	}
+}
+
+// A version has 100 units and 60 active orders.
+func TestCancelledOrdersHoldWhatTheCounterDoesNotShowAsFree(t *testing.T) {
+	t.Parallel()
+
+	for row, want := range map[*ledger.Row]int64{counter(100, 60): 0, counter(100, 64): 4, counter(98, 60): 2, counter(150, 64): 4, counter(100, 50): 0} {
+		equal(t, "held", row.HeldByCancelled(100, 60), want)
+	}
+}
+
+// A sale of 60 units has sold out of 61 goods.
+func TestOnlyAMissingRestockLowersTheTally(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct{ active, sold, fall int64 }{
+		"36 are cancelled and restocked": {24, 24, 0},
+		"the view calls 36 inactive":     {24, 60, 36},
+		"a late payment":                 {61, 61, 0},
+		"an order deducts nothing":       {61, 60, 0},
+	} {
+		for _, rows := range [][2]*ledger.Row{{counter(61, 60), counter(61, c.sold)}, {ledger.FreeRow(1), ledger.FreeRow(61 - c.sold)}} {
+			before := version(60, 60, rows[0]).Tally()
+			fall, known := version(60, c.active, rows[1]).Tally().FallSince(&before)
+			equal(t, name, []any{fall, known}, []any{c.fall, true})
 		}
+	}
+
+	for _, earlier := range []*ledger.Tally{nil, {Units: 61, FreeOnly: true}} {
+		_, known := version(60, 24, counter(61, 60)).Tally().FallSince(earlier)
+		equal(t, "comparable with none, or one of the other form", known, false)
 	}
 }

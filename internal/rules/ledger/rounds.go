@@ -2,30 +2,25 @@ package ledger
 
 import "slices"
 
-// Round is the chain that one `scope create` has begun.
+// Round is a version beside the others of its SKU.
 type Round struct {
-	Chain
-
+	Version
 	// Only [Rounds.CancelledOffSale] needs these.
-	Available int64 // in its last version's buckets; 0 if Redis has lost them
-	Added     int64 // by operators, in all its versions
+	Available int64 // in its buckets; 0 if Redis has lost them
+	Added     int64 // by operators
+	Advised   int64 // the part of them that they have added with the reason that the daemon advised
 }
 
-// Rounds is the retained rounds of a SKU with one stock row, oldest first. The last is current and has the row, and the
-// others are replaced.
-//
-// Rounds never form a chain: no unit is carried or repaid between them. Otherwise a daily sale whose row is reset each
-// morning would owe its units to yesterday's orders.
+// Rounds is the retained versions of a SKU, oldest first. The last is current, and the others are replaced.
 type Rounds []Round
 
-// Join is [Chain.With] for each round, in place. Only the current round gets the row, and the orders that name no version:
-// creating it has recorded the version of the earlier ones.
+// Join is [Version.With] for each round, in place. The orders that name no version count as unknown ones of the current
+// round, because creating it has recorded the version of the earlier ones.
 func (r Rounds) Join(e Evidence) {
-	for i, replaced := range r.Replaced() {
-		r[i].Chain = replaced.With(Evidence{Orders: e.Orders})
+	for i := range r {
+		r[i].Version = r[i].With(e)
 	}
-
-	r[len(r)-1].Chain = r.Current().With(e)
+	r[len(r)-1].Unknown += e.Unplaced
 }
 
 // Current returns the newest round. There must be one.
@@ -34,95 +29,162 @@ func (r Rounds) Current() Round { return r[len(r)-1] }
 // Replaced returns the other rounds.
 func (r Rounds) Replaced() []Round { return r[:max(len(r)-1, 0)] }
 
-// Row returns the stock row as the shop's table has it.
-func (r Rounds) Row() Row { return r.Current().WholeRow(r.Current().Last().Number) }
-
-// Covering returns the replaced round of a version, if the shop's row has provided the units for its late payments.
-// Otherwise it returns nil.
-//
-// Suppose round 1 has 6 orders for its 5 units, and round 2 has none yet:
-//
-//	row (total/sold)   covered
-//	25/6               yes
-//	25/5               no: the payment has deducted nothing
-//	 5/6               no: the row is overdrawn
-//	20/1               no: the row was reset, and proves nothing about round 1
-//
-// A row that shows only its free units must not be overdrawn. It cannot reveal a payment that has deducted nothing.
-func (r Rounds) Covering(version int64) Chain {
-	at := slices.IndexFunc(r.Replaced(), func(round Round) bool { return round.Find(version) != nil })
-	if at < 0 || !r.Current().InheritsRow() {
+// Find returns the numbered round, or nil.
+func (r Rounds) Find(number int64) *Round {
+	at := slices.IndexFunc(r, func(round Round) bool { return round.Number == number })
+	if at < 0 {
 		return nil
 	}
+	return &r[at]
+}
 
-	var orders int64
+// stock adds up the rows of all rounds, or returns nil without any. A view of the free units has one row for the SKU, and
+// any other may show its only row under each version. But two rounds with 10 orders each and rows of 10/10 have one each.
+func (r Rounds) stock() *Row {
+	var sum *Row
+
+	for i, round := range r {
+		switch {
+		case round.Row == nil || slices.ContainsFunc(r[:i], round.sharesRow):
+		case sum == nil || round.Row.HasFree:
+			sum = new(*round.Row)
+		default:
+			sum.Total += round.Row.Total
+			sum.Sold += round.Row.Sold
+		}
+	}
+	return sum
+}
+
+// sharesRow reports whether two rounds show the same row. Equal counters are separate if each counts just its round's orders.
+func (r Round) sharesRow(other Round) bool {
+	if other.Row == nil || *r.Row != *other.Row {
+		return false
+	}
+
+	countsOwnOrders := r.Row.Sold > 0 && r.Row.Sold == r.Standing() && r.Row.Sold == other.Standing()
+	return !countsOwnOrders
+}
+
+// SoldWithoutOrder is the counters minus the orders, over all rounds. counted is false without a counter.
+func (r Rounds) SoldWithoutOrder() (units int64, counted bool) {
+	stock := r.stock()
+	if stock == nil || stock.FreeOnly {
+		return 0, false
+	}
+
+	units = stock.Sold
 	for _, round := range r {
-		orders += round.orders()
+		units -= round.Standing()
 	}
-
-	row := r.Row()
-	if row.Free() < 0 || (!row.FreeOnly && row.Sold < orders) {
-		return nil
-	}
-
-	return r[at].Chain
+	return units, true
 }
 
-// PaidAfterRolls counts the orders of rolled versions whose units had moved on before they were paid.
-func (c Chain) PaidAfterRolls() int64 { return c.books().paidLate() }
-
-// CancelledOffSale is how many units of the replaced rounds' cancelled orders an operator can add to the current round.
+// Covers reports whether the shop has the goods for the late payments of a round. The caller must check that the round's
+// [Version.Excess] consists of such payments. Suppose a quota of 10 has 13 orders, and no other round has any:
 //
-// Nothing records why units were added, so every later addition counts as one of these. With 5 such orders and 2 units
-// added since, the result is 3, even if the row has a surplus of 980. With a surplus of 1, it is 1.
-func (r Rounds) CancelledOffSale() int64 {
-	if len(r) < 2 || !r.Current().InheritsRow() {
-		return 0
+//	row (total/sold)   the round is current   it is replaced
+//	410/13             yes                    yes
+//	 13/13             yes                    yes
+//	 10/13             no                     no: the row is overdrawn
+//	410/10             no                     no: the payments have deducted nothing, or the row was reset
+//	397 free           yes                    yes
+//	  0 free           no                     yes
+//
+// Free units cannot show that a payment has deducted its unit. So a current round needs enough of them for all its payments.
+// A replaced one cannot ask that, because the current round sells the last free unit.
+func (r Rounds) Covers(number int64) bool {
+	round := r.Find(number)
+	stock := r.stock()
+	isCurrent := number == r.Current().Number
+
+	switch {
+	case round == nil || (isCurrent && round.Excess() == 0):
+		return false
+	case round.Rolled && round.Excess() == 0: // it has kept a unit for each order
+		return true
+	case stock == nil || stock.Unsold() < 0:
+		return false
 	}
 
-	var cancelled int64
-	for i, replaced := range r.Replaced() {
-		cancelled += replaced.heldByCancelled()
-		cancelled = max(cancelled-r[i+1].Added, 0)
+	if withoutOrder, counted := r.SoldWithoutOrder(); counted && withoutOrder >= 0 {
+		return true
+	}
+	if !isCurrent {
+		return stock.FreeOnly
 	}
 
-	return upTo(r.surplus(), cancelled)
+	// The shop may have reset the row since an earlier round, whose orders the counter then lacks.
+	hasDeducted := stock.FreeOnly || (round.Row != nil && round.Row.Sold >= round.Standing())
+	return hasDeducted && stock.Unsold() >= round.Excess()
 }
 
-// surplus is the row's free units beyond the current round's unsold ones. With 9 free units, a round of 4 that has
-// 3 orders has a surplus of 8. That includes withdrawn units until the shop lowers its stock.
-func (r Rounds) surplus() int64 {
-	current := r.Current()
+// Leftover is the units of the replaced rounds' cancelled orders that an operator can add to the current round.
+type Leftover struct {
+	Units     int64
+	InOldRows int64 // the part that is still free in the rows of those rounds, whose totals must be lowered first
+}
 
-	row := r.Row()
-	if !row.FreeOnly { // a counter below the orders is not believed
-		row.Sold = max(row.Sold, current.orders())
+// CancelledOffSale counts the leftover. An addition that was not advised may be a delivery, or these very units. It counts as
+// these, unless the rows still show them. With 5 such orders and 2 units added since:
+//
+//	surplus   left
+//	980       3: any surplus this large looks the same
+//	  5       5: the addition was a delivery
+//	  3       3
+//	  1       1
+func (r Rounds) CancelledOffSale() Leftover {
+	current := r.Current()
+	cancelled, restocked, inOldRows := r.cancelledLess(func(later Round) int64 { return later.Added })
+	if current.Row == nil {
+		return Leftover{Units: cancelled, InOldRows: min(inOldRows, cancelled)}
 	}
 
-	// Redis has more if it has lost orders, or if some without a version belong to another round.
-	unsold := max(current.Quota()-current.orders(), current.Available)
+	// Redis has more than the unsold quota if it has lost orders, or if some without a version belong to another round.
+	surplus := upTo(current.Surplus(), current.Free()-current.Available)
+	backed := max(restocked, inOldRows+surplus) // while the shop moves restocked units, they are in neither row
+	units := min(cancelled, backed)
 
-	return row.Free() - unsold
+	unadvised, _, inOldRows := r.cancelledLess(func(later Round) int64 { return later.Advised })
+	shown := inOldRows
+	if inOldRows+surplus <= unadvised {
+		shown += surplus
+	}
+
+	units = max(units, shown)
+	return Leftover{Units: units, InOldRows: min(inOldRows, units)}
+}
+
+// cancelledLess counts the units that the replaced rounds' cancelled orders hold, less the later rounds' additions. Of those,
+// restocked are back in the counters of their own rows, and inOldRows are still free there.
+func (r Rounds) cancelledLess(added func(later Round) int64) (cancelled, restocked, inOldRows int64) {
+	for i, replaced := range r.Replaced() {
+		held := replaced.heldByCancelled()
+
+		if replaced.hasOwnRow(r.Current()) {
+			back := upTo(held, replaced.Quota-replaced.Row.Sold)
+			restocked += back
+			inOldRows += upTo(back, replaced.Row.Unsold())
+		}
+
+		restocked = max(restocked-added(r[i+1]), 0)
+		inOldRows = min(inOldRows, restocked)
+		cancelled = max(cancelled+held-added(r[i+1]), 0)
+	}
+	return cancelled, restocked, inOldRows
+}
+
+// hasOwnRow reports whether the stock view shows a counter for a replaced round that is not the current round's.
+func (r Round) hasOwnRow(current Round) bool {
+	return r.Row != nil && !r.Row.HasFree && (current.Row == nil || *r.Row != *current.Row)
 }
 
 // heldByCancelled is the units of a replaced round that stay with cancelled orders. Those that went back on sale do not
 // count: of 20 units with 3 active orders, 5 cancelled ones and 15 available, 2 are held.
 func (r Round) heldByCancelled() int64 {
-	last := r.Last()
-	held := min(last.Units-r.Available-last.orders(), last.Cancelled)
-
-	for _, v := range r.rolled() {
-		held += v.unused() - v.debt()
+	held := r.Units() - r.Standing()
+	if !r.Rolled { // otherwise its quota leaves the available units out already
+		held -= r.Available
 	}
-
-	return max(held, 0)
-}
-
-// orders counts those of all its versions that hold a unit, or may.
-func (r Round) orders() (orders int64) {
-	for _, v := range r.Chain {
-		orders += v.orders()
-	}
-
-	return orders
+	return upTo(held, r.Cancelled)
 }

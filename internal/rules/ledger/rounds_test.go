@@ -1,257 +1,150 @@
 package ledger_test
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 )
 
-// roundsShop is a model shop that keeps the records of its replaced rounds.
-type roundsShop struct {
-	shop
-
-	replaced [2]shop // only their versions are kept up to date
-	added    [3]int8 // by round
-
-	undeducted bool // a late payment has left the row alone
-	otherUses  bool // a regular order or shipping has changed the counter
-}
-
-func (s *roundsShop) rounds() (all ledger.Rounds) {
-	for i, state := range append(slices.Clone(s.replaced[:s.earlier.rounds]), s.shop) {
-		if i < int(s.earlier.rounds) {
-			state.table = noView // the row has passed to the current round
-		}
-
-		all = append(all, ledger.Round{
-			Chain: state.chain(), Available: int64(max(state.available(), 0)), Added: int64(s.added[i]),
-		})
+func numbered(rounds ...ledger.Round) ledger.Rounds {
+	for i := range rounds {
+		rounds[i].Number = int64(i + 1)
 	}
-
-	return all
+	return rounds
 }
 
-func (s *roundsShop) replace(start func(*shop) bool) bool {
-	before := s.shop
-	if !start(&s.shop) {
-		return false
-	}
-
-	s.replaced[before.earlier.rounds] = before
-
-	return true
+func round(quota, active int64, row *ledger.Row) ledger.Round {
+	return ledger.Round{Version: version(quota, active, row)}
 }
 
-// oldest returns the first version of a replaced round for which has holds, or nil.
-func (s *roundsShop) oldest(has func(version) bool) *version {
-	for i := range s.earlier.rounds {
-		if at := slices.IndexFunc(s.replaced[i].versions[:], has); at >= 0 {
-			return &s.replaced[i].versions[at]
-		}
-	}
+// rolled has kept one unit for each of its orders.
+func rolled(active, cancelled int64, row *ledger.Row) ledger.Round {
+	r := round(active+cancelled, active, row)
+	r.Cancelled = cancelled
+	r.Rolled = true
 
-	return nil
+	return r
 }
 
-func (s *roundsShop) sellOut() (sold bool) {
-	for s.sell() {
-		sold = true
-	}
-
-	return sold
-}
-
-func (s *roundsShop) cancelReplaced() bool {
-	v := s.oldest(func(v version) bool { return v.unpaid > 0 })
-	if v == nil {
-		return false
-	}
-
-	v.unpaid--
-	v.holding++
-
-	return s.cancelEarlier()
-}
-
-// payReplaced accepts a late payment, even without goods.
-func (s *roundsShop) payReplaced(deducts bool) bool {
-	switch v := s.oldest(func(v version) bool { return v.holding+v.returned > 0 }); {
-	case v == nil:
-		return false
-	case v.returned > 0:
-		v.returned--
-		v.paid++
-	default:
-		v.holding--
-		v.paid++
-	}
-
-	s.earlier.cancelled--
-	s.earlier.paid++
-	s.shelf--
-
-	if deducts {
-		s.row(0).sold++
-	} else {
-		s.undeducted = true
-	}
-
-	return true
-}
-
-func (s *roundsShop) addToRound(units int8) bool {
-	before := s.counted
-	accepted := s.add(units)
-	s.added[s.earlier.rounds] += s.counted - before
-
-	return accepted
-}
-
-func (s *roundsShop) advised() int8 { return int8(s.rounds().CancelledOffSale()) }
-
-var eventsOfRounds = []struct {
-	name   string
-	happen func(*roundsShop) bool
-}{
-	{"sell", (*roundsShop).sell},
-	{"sell out", (*roundsShop).sellOut},
-	{"roll", (*roundsShop).roll},
-	{"damage", (*roundsShop).damage},
-	{"cancel", func(s *roundsShop) bool { return s.undo(0) }},
-	{"next round", func(s *roundsShop) bool { return s.replace((*shop).nextRound) }},
-	{"top up for the next round", func(s *roundsShop) bool { return s.replace((*shop).topUpForNextRound) }},
-	{"reset for the next round", func(s *roundsShop) bool { return s.replace((*shop).resetForNextRound) }},
-	{"cancel an earlier order", (*roundsShop).cancelReplaced},
-	{"pay an earlier order", func(s *roundsShop) bool { return s.payReplaced(true) }},
-	{"pay it without deducting", func(s *roundsShop) bool { return s.payReplaced(false) }},
-	{"add", func(s *roundsShop) bool { return s.addToRound(1) }},
-	{"withdraw", (*roundsShop).withdraw},
-	{"regular order", func(s *roundsShop) bool {
-		s.otherUses = true
-		return s.orderRegularly()
-	}},
-	{"ship", func(s *roundsShop) bool {
-		s.otherUses = true
-		return s.ship()
-	}},
-}
-
-// visitRounds judges each state with a replaced round that five events can reach. The daemon works after each event.
-func visitRounds(t *testing.T, h habits, complaintsAbout func(roundsShop) []string) {
-	t.Helper()
-
-	level := []roundsShop{{shop: afterTwoSales(h)}}
-	histories := map[roundsShop]string{level[0]: "sell, sell"}
-	reported := map[string]bool{"": true}
-
-	for range 5 {
-		var next []roundsShop
-		for _, from := range level {
-			for _, e := range eventsOfRounds {
-				to := from
-				if !e.happen(&to) {
-					continue
-				}
-
-				to.settle()
-				if histories[to] == "" {
-					histories[to] = histories[from] + ", " + e.name
-					next = append(next, to)
-				}
-			}
-		}
-
-		for _, s := range next {
-			if s.earlier.rounds == 0 {
-				continue
-			}
-
-			for _, complaint := range complaintsAbout(s) {
-				if !reported[complaint] {
-					reported[complaint] = true
-					t.Errorf("%s: %s: %s", h, histories[s], complaint)
-				}
-			}
-		}
-		level = next
-	}
-}
-
-func TestTheRulesForReplacedRounds(t *testing.T) {
+func TestEachRoundGetsItsRowAndItsOrders(t *testing.T) {
 	t.Parallel()
 
-	for _, h := range slices.Concat(warehouses(false), warehouses(true)) {
-		if (h.stored == 0 && h.resells) || h.stored > 1 {
-			visitRounds(t, h, func(s roundsShop) []string {
-				return []string{complaintAboutCover(s), complaintAboutAddition(s), complaintAboutSilence(s)}
-			})
-		}
+	e := ledger.Evidence{Rows: map[int64]ledger.Row{1: *counter(20, 25), 3: *counter(100, 18)}}
+	e.Count(1, ledger.Orders{Active: 25})
+	e.Count(3, ledger.Orders{Active: 10, Cancelled: 1})
+	e.Count(3, ledger.Orders{Active: 7, Unknown: 1})
+	e.Count(-1, ledger.Orders{Active: 1, Unknown: 1, Cancelled: 9})
+
+	rounds := numbered(round(20, 0, nil), round(0, 0, counter(1, 1)), round(100, 0, nil))
+	rounds.Join(e)
+
+	equal(t, "the current orders", rounds.Current().Orders, ledger.Orders{Active: 17, Cancelled: 1, Unknown: 3})
+	equal(t, "free, beside the overdrawn row", rounds.Current().Free(), int64(75))
+	equal(t, "a row's own overdraft counts once", rounds.Find(1).Free(), int64(-5))
+	equal(t, "the round without a row, and an unknown one", []bool{rounds.Find(2).Row == nil, rounds.Find(4) == nil}, []bool{true, true})
+	equal(t, "replaced", len(rounds.Replaced()), 2)
+}
+
+func TestTheCountersOfAllRoundsAreSetAgainstTheirOrders(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		old, next *ledger.Row
+		want      []any
+	}{
+		"a row per version":          {counter(20, 21), counter(80, 7), []any{int64(3), true}},
+		"one row":                    {nil, counter(100, 25), []any{int64(0), true}},
+		"one row under each version": {counter(100, 25), counter(100, 25), []any{int64(0), true}},
+		"a reset row":                {nil, counter(80, 5), []any{int64(-20), true}},
+		"no counter":                 {nil, ledger.FreeRow(75), []any{int64(0), false}},
+		"no row":                     {nil, nil, []any{int64(0), false}},
+	} {
+		units, counted := numbered(round(20, 20, c.old), round(80, 5, c.next)).SoldWithoutOrder()
+		equal(t, name, []any{units, counted}, c.want)
+	}
+
+	units, _ := numbered(round(10, 10, counter(10, 10)), round(10, 10, counter(10, 10))).SoldWithoutOrder()
+	equal(t, "two rounds of the same size have sold out", units, int64(0))
+}
+
+// A quota of 10 has 13 orders.
+func TestOnlyLatePaymentsThatHaveTheirGoodsAreCovered(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		row               *ledger.Row
+		current, replaced bool
+	}{
+		"a surplus":             {counter(410, 13), true, true},
+		"just enough":           {counter(13, 13), true, true},
+		"an overdrawn row":      {counter(10, 13), false, false},
+		"nothing was deducted":  {counter(410, 10), false, false},
+		"many are free":         {ledger.FreeRow(397), true, true},
+		"one per late payment":  {ledger.FreeRow(3), true, true},
+		"fewer are free":        {ledger.FreeRow(2), false, true},
+		"none is free":          {ledger.FreeRow(0), false, true},
+		"less than none":        {ledger.FreeRow(-1), false, false},
+		"there is no stock row": {nil, false, false},
+	} {
+		equal(t, name+", current", numbered(round(10, 13, c.row)).Covers(1), c.current)
+		equal(t, name+", replaced, its own row", numbered(round(10, 13, c.row), round(0, 0, nil)).Covers(1), c.replaced)
+		equal(t, name+", replaced, one row", numbered(round(10, 13, nil), round(0, 0, c.row)).Covers(1), c.replaced)
+	}
+
+	equal(t, "a row that was reset between the rounds", numbered(round(50, 50, nil), round(10, 13, counter(20, 13))).Covers(2), true)
+	equal(t, "a rolled round that has kept enough", numbered(rolled(3, 0, nil), round(7, 0, nil)).Covers(1), true)
+	equal(t, "the new row has the old one's overdraft", numbered(round(10, 13, counter(10, 13)), round(5, 2, counter(5, 2))).Covers(1), true)
+	equal(t, "it has sold those units too", numbered(round(10, 13, counter(10, 13)), round(5, 3, counter(5, 3))).Covers(1), false)
+	equal(t, "an unknown round", numbered(round(10, 13, counter(410, 13))).Covers(2), false)
+}
+
+// The old round has 15 active orders and 5 cancelled ones. The current one has a quota of 80, and no order.
+func TestUnitsOfCancelledOrdersAreAdvisedAsFarAsTheyFit(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		old, next        *ledger.Row
+		added, delivered int64 // as advised, and with another reason
+		want             ledger.Leftover
+	}{
+		"one row":                             {next: counter(100, 15), want: ledger.Leftover{Units: 5}},
+		"one row under each version":          {old: counter(100, 15), next: counter(100, 15), want: ledger.Leftover{Units: 5}},
+		"one is restocked":                    {next: counter(100, 19), want: ledger.Leftover{Units: 1}},
+		"a shortage":                          {next: ledger.FreeRow(70)},
+		"a large surplus":                     {next: ledger.FreeRow(1060), want: ledger.Leftover{Units: 5}},
+		"two were added since":                {next: ledger.FreeRow(1060), added: 2, want: ledger.Leftover{Units: 3}},
+		"more were added":                     {next: ledger.FreeRow(1060), added: 9},
+		"a row per version":                   {old: counter(20, 15), next: counter(80, 0), want: ledger.Leftover{Units: 5, InOldRows: 5}},
+		"the totals have been moved":          {old: counter(15, 15), next: counter(85, 0), want: ledger.Leftover{Units: 5}},
+		"the old row has two back":            {old: counter(20, 18), next: counter(80, 0), want: ledger.Leftover{Units: 2, InOldRows: 2}},
+		"a delivery replaces another":         {old: counter(20, 18), next: counter(81, 0), want: ledger.Leftover{Units: 3, InOldRows: 2}},
+		"the restocked two were added":        {old: counter(18, 18), next: counter(82, 0), added: 2},
+		"and the old row was never lowered":   {old: counter(98, 18), next: counter(82, 0), added: 2},
+		"the totals are being moved":          {old: counter(15, 15), next: counter(80, 0), want: ledger.Leftover{Units: 5}},
+		"a delivery was added first":          {next: counter(200, 15), delivered: 100, want: ledger.Leftover{Units: 5}},
+		"likewise, with a row per version":    {old: counter(20, 15), next: counter(180, 0), delivered: 100, want: ledger.Leftover{Units: 5, InOldRows: 5}},
+		"they were added with another reason": {next: counter(100, 15), delivered: 5},
+		"likewise, beside a large surplus":    {next: ledger.FreeRow(1060), delivered: 5},
+		"no view":                             {want: ledger.Leftover{Units: 5}},
+	} {
+		current := round(80+c.added+c.delivered, 0, c.next)
+		current.Available = current.Quota
+		current.Added = c.added + c.delivered
+		current.Advised = c.added
+
+		equal(t, name, numbered(rolled(15, 5, c.old), current).CancelledOffSale(), c.want)
 	}
 }
 
-func complaintAboutCover(s roundsShop) string {
-	covered := s.rounds().Covering(1) != nil
-	countsAllOrders := !s.showsFree && !s.otherUses && !s.earlier.rowWasReset
+func TestOnlyCancelledOrdersThatStillHoldAUnitAreAdvised(t *testing.T) {
+	t.Parallel()
 
-	switch {
-	case s.undeducted && countsAllOrders && covered:
-		return "excuses a payment that has deducted nothing"
-	case s.undeducted: // no other row can reveal that
-		return ""
-	case covered && s.shelf < 0:
-		return "hides an oversale"
-	case !covered && s.shelf >= 0 && (countsAllOrders || s.showsFree):
-		return "calls a late payment an oversale"
-	default:
-		return ""
-	}
-}
+	closed := round(20, 3, nil)
+	closed.Cancelled = 5
+	closed.Available = 15
+	archived := rolled(15, 5, nil)
+	archived.Active = 0
 
-func complaintAboutAddition(s roundsShop) string {
-	units := s.advised()
-	if units == 0 || s.undeducted {
-		return ""
-	}
-
-	var neverResold int8
-	for _, round := range s.replaced {
-		for _, v := range round.versions {
-			neverResold += max(v.holding-v.gave, 0)
-		}
-	}
-
-	switch {
-	case units > neverResold:
-		return "advises more than cancelled orders hold"
-	case !s.addToRound(units):
-		return "the advised command is refused"
-	case s.available() > s.shelf:
-		return "the advice offers more than the goods"
-	case s.advised() > 0:
-		return "the advice does not end"
-	default:
-		return ""
-	}
-}
-
-// complaintAboutSilence cancels one more order. Unless something else may explain its unit, that is offered or named.
-func complaintAboutSilence(s roundsShop) string {
-	adjusted := s.added != [3]int8{}
-	shortage := s.inRolled(func(v version) int8 { return v.withheld + v.followed }) + s.onSale().withheld + s.onSale().followed
-	if adjusted || shortage > 0 || s.earlier.paid > 0 || (s.otherUses && !s.showsFree) || s.unsoldQuota() > s.shelf {
-		return ""
-	}
-
-	before := s.available() + s.advised()
-	if !s.cancelReplaced() {
-		return ""
-	}
-
-	s.settle()
-	if s.available()+s.advised() != before+1 {
-		return "a cancelled unit stays off sale silently"
-	}
-
-	return ""
+	equal(t, "three were returned", numbered(closed, round(10, 0, ledger.FreeRow(500))).CancelledOffSale().Units, int64(2))
+	equal(t, "paid orders are archived", numbered(archived, round(10, 0, ledger.FreeRow(500))).CancelledOffSale().Units, int64(5))
 }

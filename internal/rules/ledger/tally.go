@@ -3,7 +3,7 @@ package ledger
 // Tally tells restocked cancellations from an order view that calls paid orders inactive. Orders, late payments and restocked
 // cancellations leave it unchanged. An order that turns inactive without a restock lowers it by one.
 //
-// For a row that shows its free units, it is those plus the active orders. For a counter, it is the active orders minus the counter:
+// For a counter, it is the active orders minus the counter. Without one, it is the active orders plus the free units:
 //
 //	event                            active   free   tally
 //	A sale of 60 units begins.       0        61     61
@@ -18,13 +18,11 @@ type Tally struct {
 }
 
 // Tally needs the orders and the row of one snapshot.
-func (c Chain) Tally() Tally {
-	row := c.WholeRow(c.Last().Number)
-	if row.FreeOnly {
-		return Tally{Units: c.Active() + row.Free(), FreeOnly: true}
+func (v Version) Tally() Tally {
+	if v.Row.FreeOnly {
+		return Tally{Units: v.Active + v.Row.Free, FreeOnly: true}
 	}
-
-	return Tally{Units: c.Active() - row.Sold}
+	return Tally{Units: v.Active - v.Row.Sold}
 }
 
 // FallSince is by how much the tally is below an earlier one. known is false if that is nil, or of the other form.
@@ -32,6 +30,5 @@ func (t Tally) FallSince(earlier *Tally) (units int64, known bool) {
 	if earlier == nil || earlier.FreeOnly != t.FreeOnly {
 		return 0, false
 	}
-
 	return max(earlier.Units-t.Units, 0), true
 }

@@ -1,7 +1,7 @@
 // Package taskkind defines each kind of problem that the daemon reports.
 //
 // A finding is a difference between Redis and PostgreSQL in the report of a reconciliation. A task is a stored problem
-// that an operator may have to decide. Both have a kind, such as "offers_too_few", and may have a cause, such as
+// that an operator may have to decide. Both have a kind, such as "offers_too_many", and may have a cause, such as
 // "no_stock_row". Other packages look up the [Traits] of a kind instead of testing for its name.
 //
 // table.go has the rows, and internal/texts/catalogue/kinds.yaml has their texts. README.md says how to add one.
@@ -32,6 +32,9 @@ type Traits struct {
 	Closer    Closer
 	Notifies  Notification
 	Dismissal Dismissal
+
+	// FormerKind is the kind that this cause had in earlier releases. Dismissals that are stored under it still hold.
+	FormerKind string
 
 	// Gathered merges the reports of many buckets into one task per cause. A broker outage that blocks 40 buckets
 	// opens one send_blocked task instead of 40.
@@ -166,7 +169,7 @@ const (
 	Orphan     Remedy = "orphan"      // restores an indexed reservation whose hash is gone, or releases its unit
 	Rebuild    Remedy = "rebuild"     // recreates lost buckets from PostgreSQL
 	Recount    Remedy = "recount"     // recomputes a bucket's stock from its reservations and orders
-	ShopStock  Remedy = "shop_stock"  // makes Redis offer what the shop has free
+	ShopStock  Remedy = "shop_stock"  // withholds the units that the shop lacks
 	Stuck      Remedy = "stuck"       // fences and releases a reservation whose message cannot be located
 	Unsent     Remedy = "unsent"      // releases a reservation whose message cannot be built
 )

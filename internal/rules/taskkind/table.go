@@ -82,16 +82,12 @@ var table = []struct {
 	{"return_storm", Traits{
 		Severity: Error, Risk: StockHeld, Closer: Operator,
 		Halt:     HaltsReselling,
-		Compares: "returns: the returned units of a scope with returns.max_return",
+		Compares: "returns: the returned units of a scope with returns.max_return, and the shop's sold counter with its active orders",
 	}},
 	{"returns_waiting", Traits{
 		Severity: Error, Risk: StockHeld, Closer: Reselling,
-		Compares: "returns: the shop's counter of sold units with the version's active orders",
+		Compares: "returns: a cancelled order's unit that Redis refuses to return",
 	}},
-	{"returns_waiting/offers_too_many", Traits{Remedy: ShopStock}},
-	{"returns_waiting/sold_above_orders", Traits{Precedence: BeforeHalts, Remedy: ShopStock}},
-	{"returns_waiting/shop_has_fewer", Traits{Precedence: BeforeHalts, Remedy: ShopStock}},
-	{"returns_waiting/sold_below_orders", Traits{Remedy: ShopStock}},
 
 	// The safeguards of a release.
 	{"postgres_changed", Traits{
@@ -159,14 +155,19 @@ var table = []struct {
 		Accept: Always, OnlyReported: true, Turn: ReturnTurn, AllowsRecount: true,
 	}},
 	{"cancelled_order_holds_stock/sold_out", Traits{Notifies: Silent}}, // a shop may leave its cancelled orders unsold
-	{"offers_too_few", Traits{Severity: Warning, Risk: StockHeld, Closer: Reconciliation, Remedy: ShopStock, Needs: NeedsStockView}},
-	{"offers_too_few/no_stock_row", Traits{Risk: BuyersWait, Closer: StockRowWatch, Dismissal: PermanentIfRejected, Remedy: notInherited}},
+	// Nothing opens this kind any more. Its closer never finds it, and so resolves the stored tasks.
+	{"offers_too_few", Traits{
+		Severity: Warning, Risk: StockHeld, Closer: StockRowWatch, NothingToRepair: true,
+		Compares: "nothing: only releases up to 0.11.0 open it",
+	}},
 	{"offers_too_many", Traits{
 		Severity: Error, Risk: BuyersWait, Closer: Reconciliation,
 		Precedence: BeforeHalts, Remedy: ShopStock, Turn: FollowTurn, ExplainsNoDrift: true, Needs: NeedsStockView,
 	}},
+	{"offers_too_many/no_stock_row", Traits{
+		Closer: StockRowWatch, Dismissal: PermanentIfRejected, Remedy: notInherited, FormerKind: "offers_too_few",
+	}},
 	{"sold_mismatch", Traits{Severity: Error, Risk: Unguarded, Closer: Reconciliation, Accept: Always, Needs: NeedsStockView}},
-	{"sold_mismatch/above", Traits{Risk: StockHeld}},
 	{"sold_mismatch/beyond_total", Traits{Risk: Oversell}},
 
 	// A reservation against its claim and its orders.

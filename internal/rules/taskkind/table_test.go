@@ -55,7 +55,10 @@ func TestACauseInheritsWhatItDoesNotSet(t *testing.T) {
 	}{
 		{"send_refused", "message_illegal", Traits{Severity: Error, Risk: BuyersWait, Closer: Operator, AboutWaits: true}},
 		{"send_refused", "field_unusable: sku", Traits{Severity: Error, Risk: BuyersWait, Closer: BuyerWaits, AboutWaits: true, Remedy: Unsent}},
-		{"offers_too_few", "no_stock_row", Traits{Severity: Warning, Risk: BuyersWait, Closer: StockRowWatch, Dismissal: PermanentIfRejected, Needs: NeedsStockView}},
+		{"offers_too_many", "no_stock_row", Traits{
+			Severity: Error, Risk: BuyersWait, Precedence: BeforeHalts, Closer: StockRowWatch, Dismissal: PermanentIfRejected,
+			FormerKind: "offers_too_few", Turn: FollowTurn, ExplainsNoDrift: true, Needs: NeedsStockView,
+		}},
 		{"returns_waiting", "no_stock_row", Traits{Severity: Error, Risk: StockHeld, Closer: Reselling}},
 	} {
 		c.want.Compares = Of(c.kind).Compares

@@ -342,7 +342,7 @@ func (s *firstSale) readBySKU() {
 	versions := []reservation.VersionID{{ActivityID: "1", SKUID: "1", Version: 1}}
 	_, err = store.CancelledLines(t.Context(), versions)
 	must(t, err)
-	_, err = store.Differences(t.Context(), versions)
+	_, err = store.CountedStocks(t.Context(), versions)
 	must(t, err)
 	_, err = store.OrderRows(t.Context(), "1", "1", "", 1000)
 	must(t, err)

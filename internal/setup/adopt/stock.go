@@ -22,16 +22,15 @@ const stockHeader = "-- How the daemon reads your stock: this SELECT becomes the
 // stockSelect is the shop's SELECT for the stock view, and what a trial of it has shown.
 type stockSelect struct {
 	Versioned bool // it has a row per version; otherwise the view takes the version from the registry
-	FreeOnly  bool // it shows free instead of total and sold
-
-	ignoresFree bool // it shows free beside total and sold
+	HasFree   bool // it shows free, which then sets the limit
+	FreeOnly  bool // and it lacks total or sold
 
 	query   string
 	sources []ordertable.Source
 	secured []securedTable
 
 	// Counts of suspicious rows in the sample.
-	incomplete, overdrawn, repeated int
+	incomplete, overdrawn, negative, repeated int
 }
 
 // tryStock returns nil if the plan has no stock view.
@@ -74,8 +73,8 @@ func (s *stockSelect) checkColumns(ctx context.Context, tx pgx.Tx) error {
 		return slices.ContainsFunc(described.Fields, func(f pgconn.FieldDescription) bool { return f.Name == name })
 	}
 
+	s.HasFree = has("free")
 	s.FreeOnly = pgstore.ShowsOnlyFree(has)
-	s.ignoresFree = has("free") && !s.FreeOnly
 
 	if missing := slices.DeleteFunc([]string{"activity_id", "sku_id"}, has); len(missing) > 0 {
 		return fmt.Errorf("it lacks the columns %s: name yours with AS", strings.Join(missing, ", "))
@@ -126,16 +125,21 @@ func (s *stockSelect) sample(ctx context.Context, tx pgx.Tx) error {
 		version = "activity_version::bigint"
 	}
 
-	numbers := "total::numeric, sold::numeric"
+	counter := "total::numeric, sold::numeric"
 	if s.FreeOnly {
-		numbers = "free::numeric AS total, 0 AS sold"
+		counter = "0 AS total, 0 AS sold"
+	}
+
+	free := "0 AS free"
+	if s.HasFree {
+		free = "free::numeric"
 	}
 
 	return tx.QueryRow(ctx, `
-		SELECT count(*) FILTER (WHERE num_nulls(version, total, sold) > 0), count(*) FILTER (WHERE sold > total),
-		       count(*) - count(DISTINCT (activity_id, sku_id, version))
-		FROM (SELECT activity_id::text, sku_id::text, `+version+` AS version, `+numbers+s.from()+`LIMIT 1000) AS sample
-		WHERE activity_id IS NOT NULL AND sku_id IS NOT NULL`).Scan(&s.incomplete, &s.overdrawn, &s.repeated)
+		SELECT count(*) FILTER (WHERE num_nulls(version, total, sold, free) > 0), count(*) FILTER (WHERE sold > total),
+		       count(*) FILTER (WHERE free < 0), count(*) - count(DISTINCT (activity_id, sku_id, version))
+		FROM (SELECT activity_id::text, sku_id::text, `+version+` AS version, `+counter+`, `+free+s.from()+`LIMIT 1000) AS sample
+		WHERE activity_id IS NOT NULL AND sku_id IS NOT NULL`).Scan(&s.incomplete, &s.overdrawn, &s.negative, &s.repeated)
 }
 
 // stockMarks are written to setup.sql, so that stock.sql can be passed to a later plan as it is.
@@ -147,8 +151,8 @@ func (p Plan) stockMarks(s *stockSelect) (marks string) {
 	}
 
 	switch {
-	case s.overdrawn > 0 && s.FreeOnly:
-		marks += p.mark("--", texts.Say("adopt.mark_stock_negative", "count", s.overdrawn))
+	case s.negative > 0:
+		marks += p.mark("--", texts.Say("adopt.mark_stock_negative", "count", s.negative))
 	case s.overdrawn > 0:
 		marks += p.mark("--", texts.Say("adopt.mark_stock_overdrawn", "count", s.overdrawn))
 	}
@@ -158,9 +162,6 @@ func (p Plan) stockMarks(s *stockSelect) (marks string) {
 	}
 
 	var warnings strings.Builder
-	if s.ignoresFree {
-		warnings.WriteString(p.warning("--", texts.Say("adopt.stock_ignores_free")))
-	}
 	for _, warning := range check.RowLimitWarnings(StockFile, s.query) {
 		warnings.WriteString(p.warning("--", warning))
 	}

@@ -58,7 +58,7 @@ func examineSales(ctx context.Context, c config.Config, registry *pgstore.Store)
 	return r.list
 }
 
-// adjustments checks that the shop's total has followed what was added and withdrawn.
+// adjustments checks that each stock adjustment is finished, and that the shop's stock has followed the withdrawals.
 func (r *rows) adjustments(p servicehealth.Postgres) {
 	const name = "supplies"
 	if pgstore.StockViewSuspended(p.AdjustmentsErr) {
@@ -73,26 +73,20 @@ func (r *rows) adjustments(p servicehealth.Postgres) {
 		return
 	}
 	for _, v := range p.Adjustments {
-		expected := v.Total + v.OfOthers
 		has := fmt.Sprintf("%s has %d units (%d added, %d withdrawn)", v.VersionID, v.Total, v.Added, v.Withdrawn)
 		switch {
 		case v.Unfinished > 0:
 			r.add(name, Warning, has+", but a stock adjustment is unfinished, so Redis offers a different quantity",
 				"see `reconciler transfer list --open`; the daemon finishes it in act mode")
-		case v.ByOperators > 0 && (v.Free != nil || v.InShop-expected > v.Withdrawn): // a quota's row cannot show whether it was lowered
-			r.note(name, has+"; "+lowerStockBy(v.ByOperators))
-		case v.Free != nil:
-			r.ok(name, fmt.Sprintf("%s; your table has %d free", has, *v.Free))
-		case !v.Visible:
+		case v.Free == nil:
 			r.ok(name, has+"; your stock table cannot be compared without seckill.stock_evidence")
-		case v.InShop < expected:
-			r.add(name, Warning, fmt.Sprintf("%s, but the shop's total is %d: the last buyers will be queued and then refused", has, v.InShop),
-				"if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`")
-		case v.InShop > expected && v.ByOperators > 0:
-			r.add(name, Warning, fmt.Sprintf("%s, but the shop's total is %d: after a failover, withdrawn units could be sold", has, v.InShop),
-				lowerStockBy(min(v.InShop-expected, v.ByOperators)))
+		case v.HasCounter && v.Surplus > 0 && v.Surplus <= v.ByOperators:
+			r.add(name, Warning, fmt.Sprintf("%s, but your table has %d more free: after a failover, withdrawn units could be sold", has, v.Surplus),
+				lowerStockBy(v.Surplus))
+		case v.ByOperators > 0 && v.Surplus > 0: // a row with further goods cannot show whether it was lowered
+			r.note(name, has+"; "+lowerStockBy(v.ByOperators))
 		default:
-			r.ok(name, has)
+			r.ok(name, fmt.Sprintf("%s; your table has %d free", has, *v.Free))
 		}
 	}
 }

@@ -20,27 +20,13 @@ func TestAMissingStockViewNamesItsChecksAndIsNoWarning(t *testing.T) {
 	if len(rows) != 1 || rows[0].State != doctor.OK || !rows[0].Note {
 		t.Fatalf("without the view: %+v", rows)
 	}
-	for _, check := range []string{"sold_mismatch", "offers_too_many", "offers_too_few"} {
+	for _, check := range []string{"sold_mismatch", "offers_too_many"} {
 		if !strings.Contains(rows[0].Why, check) {
 			t.Errorf("%q does not name %s", rows[0].Why, check)
 		}
 	}
 	if rows := doctor.StockView(servicehealth.View{Missing: true}, true); len(rows) != 2 || rows[1].State != doctor.Warning {
 		t.Errorf("with reselling: %+v", rows)
-	}
-}
-
-func TestAnIgnoredColumnFreeIsNamed(t *testing.T) {
-	t.Parallel()
-
-	rows := doctor.StockView(servicehealth.View{IgnoresFree: true}, false)
-	row := rows[len(rows)-1]
-	if row.State != doctor.Warning || !strings.Contains(row.Why, "free is ignored") {
-		t.Errorf("%+v", rows)
-	}
-
-	if texts.Translate(row.Why).ZH == row.Why || texts.Translate(row.Remedy).ZH == row.Remedy {
-		t.Errorf("no Chinese: %+v", row)
 	}
 }
 

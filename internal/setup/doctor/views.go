@@ -35,10 +35,6 @@ func rowLimits(view servicehealth.View) string {
 func StockView(view servicehealth.View, reselling bool) []Row {
 	r := &rows{area: AreaPostgres}
 	r.stockView(view)
-	if view.IgnoresFree {
-		r.add("stock-view", Warning, "seckill.stock_evidence shows free beside total and sold, so free is ignored",
-			"as an administrator, create the view again with only free, or with only total and sold (docs/operate/stock.md#which-select-fits-your-table)")
-	}
 
 	switch {
 	case !reselling, pgstore.StockViewSuspended(view.Err):
@@ -59,7 +55,7 @@ func (r *rows) stockView(view servicehealth.View) {
 	const name = "stock-view"
 	switch {
 	case view.Missing:
-		r.note(name, "without the view seckill.stock_evidence, the checks sold_mismatch, offers_too_many and offers_too_few are off, "+
+		r.note(name, "without the view seckill.stock_evidence, the checks sold_mismatch and offers_too_many are off, "+
 			"so nobody is told if your stock table and Redis disagree (docs/adopt/adopting.md#7-add-the-stock-view)")
 	case pgstore.StockViewSuspended(view.Err):
 		r.add(name, Broken, "seckill.stock_evidence is suspended, so your stock table is not checked and cancelled orders are not resold",

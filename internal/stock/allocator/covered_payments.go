@@ -2,7 +2,6 @@ package allocator
 
 import (
 	"context"
-	"slices"
 
 	"github.com/seckill/reconciler/internal/rules/purchase"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -23,15 +22,10 @@ func (k *Keeper) coveredByRow(ctx context.Context, waits []pgstore.UnitWait) (co
 		return nil, waits, err
 	}
 
-	chains, err := k.Counter().Chains(ctx, slices.DeleteFunc(versions, func(v reservation.VersionID) bool { return rounds[v] != nil }))
-	if err != nil {
-		return nil, waits, err
-	}
-
 	var candidates []pgstore.UnitWait
 	for _, w := range waits {
 		v := w.Scope.VersionID()
-		if rounds[v].Covering(v.Version) != nil || chains[v].CoversExcess() {
+		if rounds[v] != nil && rounds[v].Covers(v.Version) {
 			candidates = append(candidates, w)
 		}
 	}
@@ -42,7 +36,7 @@ func (k *Keeper) coveredByRow(ctx context.Context, waits []pgstore.UnitWait) (co
 	paidLate, err := k.paidLateAmong(ctx, candidates)
 	for _, w := range waits {
 		if paidLate[w.Ref] {
-			w.BeyondQuota = chains[w.Scope.VersionID()] != nil
+			w.BeyondQuota = rounds[w.Scope.VersionID()].Current().Number == w.Scope.Version
 			covered = append(covered, w)
 		} else {
 			others = append(others, w)

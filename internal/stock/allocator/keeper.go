@@ -18,9 +18,8 @@ type Keeper struct {
 	guard    stores.RepairGuard
 	settings func() config.Config
 
-	actor         string      // set by [Keeper.As]
-	alwaysResells bool        // set by [Keeper.WithReselling]
-	lost          *lostOrders // set by [Keeper.FindingLostOrders]
+	actor string      // set by [Keeper.As]
+	lost  *lostOrders // set by [Keeper.FindingLostOrders]
 }
 
 // These aliases make the embedded fields private.
@@ -59,13 +58,6 @@ func (k *Keeper) Through(legs transfer.Stocks, effects worker.Effects) *Keeper {
 	return &with
 }
 
-// WithReselling returns a keeper that counts the units of cancelled orders as offered, even if returns.enabled is false.
-func (k *Keeper) WithReselling() *Keeper {
-	with := *k
-	with.alwaysResells = true
-	return &with
-}
-
 // FindingLostOrders returns a keeper that searches for the orders that a failover has lost before it frees a unit.
 // Otherwise only reconciliations find them.
 func (k *Keeper) FindingLostOrders() *Keeper {
@@ -74,7 +66,7 @@ func (k *Keeper) FindingLostOrders() *Keeper {
 	return &with
 }
 
-func (k *Keeper) resells() bool { return k.alwaysResells || k.settings().Returns.Enabled }
+func (k *Keeper) resells() bool { return k.settings().Returns.Enabled }
 
 // fillsDeficit reports whether freed and available units may go to the orders of another bucket.
 func (k *Keeper) fillsDeficit() bool { return k.settings().Transfer.FillDeficit == config.FillAuto }

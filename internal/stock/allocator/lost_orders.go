@@ -59,22 +59,14 @@ func (k *Keeper) noteLostOrders(ctx context.Context, versions []reservation.Vers
 	if k.lost == nil || len(versions) == 0 || !k.lost.mayAsk() {
 		return
 	}
-	counters, _ := k.postgres.ShopCounters(ctx, versions)
-	for v, c := range counters {
-		if c.Sold < c.Total || c.Sold > mostSearched || !k.lost.maySearch(v) {
-			continue
-		}
-		if !c.FreeOnly || k.hasFewUnits(ctx, v) {
+
+	stocks, _ := k.postgres.Stocks(ctx, versions)
+	for v, stock := range stocks {
+		soldOut := stock.HasRow && stock.Row.Unsold() <= 0
+		if soldOut && stock.Quota <= mostSearched && k.lost.maySearch(v) {
 			_ = k.noteLacking(ctx, v)
 		}
 	}
-}
-
-// hasFewUnits applies [mostSearched] to a version whose row has no counter.
-func (k *Keeper) hasFewUnits(ctx context.Context, v reservation.VersionID) bool {
-	stock, err := k.postgres.ShopStock(ctx, v)
-
-	return err == nil && stock.Registered <= mostSearched
 }
 
 // noteLacking notes the active orders without a reservation, in the buckets that lack a unit for each of them. Where

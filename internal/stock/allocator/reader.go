@@ -43,6 +43,14 @@ type Reading struct {
 	Unreachable bool
 }
 
+// Check is [stockcount.Offer.Check], and also fails while a bucket is short.
+func (r Reading) Check() error {
+	if err := r.Offer.Check(); err != nil || len(r.Short) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w: the units of bucket %d do not match its orders: run `reconciler reconcile --repair` first", stockcount.ErrNoOffer, slices.Min(r.Short))
+}
+
 // Read counts a version with the given counter. records are those of [stockcount.OfferAsk].
 func (rd *Reader) Read(ctx context.Context, counter *stockcount.Counter, v reservation.VersionID, records []string) (r Reading, _ error) {
 	books, err := rd.Books(ctx, v)

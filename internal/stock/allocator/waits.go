@@ -12,8 +12,7 @@ import (
 )
 
 // LongWaits returns the orders that have lacked a unit for [pgstore.UnitPatience]. A covered one is no oversale: an
-// undecided reservation holds the unit that it will get, its version was rolled and the SKU has a unit for each order,
-// or the stock row covers it as a late payment.
+// undecided reservation holds the unit that it will get, or the shop's stock covers it as a late payment.
 func (k *Keeper) LongWaits(ctx context.Context) (covered, uncovered []pgstore.UnitWait, _ error) {
 	waits, err := k.postgres.LongUnitWaits(ctx)
 	if err != nil {
@@ -34,7 +33,7 @@ func (k *Keeper) LongWaits(ctx context.Context) (covered, uncovered []pgstore.Un
 		}
 	}
 	for _, id := range versions {
-		covers, err := k.coverOf(ctx, id, int64(len(byVersion[id])))
+		covers, err := k.coverOf(ctx, id)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -53,18 +52,7 @@ func (k *Keeper) LongWaits(ctx context.Context) (covered, uncovered []pgstore.Un
 }
 
 // coverOf returns a function that assigns a unit to one waiting order of the version, if any is left.
-func (k *Keeper) coverOf(ctx context.Context, id reservation.VersionID, waiting int64) (covers func(reservation.Scope) bool, _ error) {
-	chain, err := k.postgres.Chain(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	if len(chain) > 0 && chain.Last().Number != id.Version {
-		units := waiting + min(chain.Room(), 0)
-		return func(reservation.Scope) bool {
-			units--
-			return units >= 0
-		}, nil
-	}
+func (k *Keeper) coverOf(ctx context.Context, id reservation.VersionID) (covers func(reservation.Scope) bool, _ error) {
 	books, err := k.Books(ctx, id)
 	if err != nil && !Refused(err) {
 		return nil, err

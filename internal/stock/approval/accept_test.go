@@ -24,7 +24,7 @@ func (s *shop) sell(walk ...reservation.Status) string {
 	s.t.Helper()
 	id := s.reserve(walk...)
 	s.mustOrder(id)
-	s.exec(`UPDATE shop.stock SET sold = sold + 1 WHERE sku_id = $1`, s.scope.SKUID)
+	s.exec(`UPDATE shop.stock SET sold = sold + 1 WHERE sku_id = $1 AND activity_version = $2`, s.scope.SKUID, s.scope.Version)
 	return id
 }
 
@@ -160,6 +160,11 @@ func TestAnOrderOfAnotherSizeIsAcceptedOnce(t *testing.T) {
 			if open := s.openTasks(); len(open) > 0 {
 				t.Errorf("still open: %+v", open)
 			}
+
+			// The order now counts toward the quota of the other size.
+			if taken, err := s.daemon.Services.Allocator.FollowDown(t.Context(), large.VersionID()); err != nil || taken != 1 {
+				t.Fatalf("%d units are withheld: %v", taken, err)
+			}
 			s.wantAccepted(id)
 
 			s.exec(`SELECT shop.cancel_order($1)`, "o-"+id)
@@ -174,19 +179,23 @@ func TestAnOrderOfAnotherSizeIsAcceptedOnce(t *testing.T) {
 func TestAnAcceptedNumberStaysAcceptedWhileBuyersBuy(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
-	beyondOrders := func(n int) { s.exec(`UPDATE shop.stock SET sold = sold + $1, total = total + $1`, n) }
-	beyondOrders(2)
+	for range 3 {
+		s.sellOne()
+	}
+
+	belowOrders := func(n int) { s.exec(`UPDATE shop.stock SET sold = sold - $1`, n) }
+	belowOrders(2)
 	s.wantDrift(false, reconcile.CheckSoldMismatch)
 	s.mustAccept(s.openTasks()[0])
 	s.sellOne()
 	s.wantAccepted(s.scope.Tag())
 
-	beyondOrders(-2)
+	belowOrders(-2)
 	s.wantAccepted()
-	beyondOrders(2) // as large as the one that is over
+	belowOrders(2) // as large as the one that is over
 	s.wantDrift(false, reconcile.CheckSoldMismatch)
 	s.mustAccept(s.openTasks()[0])
-	beyondOrders(1)
+	belowOrders(1)
 	s.wantDrift(false, reconcile.CheckSoldMismatch)
 }
 

@@ -85,5 +85,5 @@ func (a *Approver) spareAfterRoll(ctx context.Context, scope reservation.Scope, 
 		}
 	}
 
-	return stockcount.Facts(v).Spare(taken), nil
+	return stockcount.Facts(v).Quota - taken, nil
 }

@@ -43,7 +43,6 @@ func TestFingerprintsOfTheLastReleaseAreAccepted(t *testing.T) {
 			s.redis.ZRem(s.t.Context(), reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry), id)
 		}, "71c3e82025c4abe3d14c57713c650dd19399369489f20a3bd4e671d8353bbc27,u4b6rbofb3y6htpactvao6efxz"},
 		{reconcile.CheckInvariantBroken, "", func(s *shop) { s.sellOne(); s.setStock("available", 5); s.pause() }, "2c8f3179056ed33f14fe375deba4c7f9ccbd9645834a4d80a606623f4861d73f,a:invariant_broken-:s:sku:v:1:b:0"},
-		{reconcile.CheckOffersTooMany, "", func(s *shop) { s.exec(`UPDATE shop.stock SET total = 15`) }, "2b79ce22b9dc2a0fdec6583d8b45cf62acfda5872d2a455c2292ab56f4b520b3,a:offers_too_many-:s:sku:v:1:b:0"},
 	} {
 		name := c.kind + "-" + string(c.action)
 		t.Run(name, func(t *testing.T) {

@@ -56,10 +56,8 @@ const (
 	Resend Action = "resend"
 	// Accept records a difference, which is no finding from then on while it stays the same. No stock moves.
 	Accept Action = "accept"
-	// Follow makes Redis offer what the shop's row has free. Like [Book], its proposal is about the version.
+	// Follow withholds the units that the shop lacks. Its proposal is about the version.
 	Follow Action = "follow"
-	// Book books the difference between the shop's counter and its active orders, so that returns go on.
-	Book Action = "book"
 	// Import registers a version that the shop's own tool has made. Nothing changes in Redis.
 	Import Action = "import"
 	// Rebuild recreates a lost bucket from PostgreSQL. Its ID is the bucket's tag.
@@ -74,7 +72,7 @@ func (p Proposal) text(r remedy) texts.Text {
 		return p.Expected.Recount.does()
 	}
 	if p.Expected.Offer != nil {
-		return p.Expected.Offer.does(p.Action)
+		return p.Expected.Offer.does()
 	}
 
 	return texts.Effect(string(p.Action))
@@ -152,8 +150,7 @@ type Proposal struct {
 	Expected World
 
 	NeedsPause bool  // there is no action until the bucket is paused
-	UpperLimit bool  // regular orders keep changing Expected.Offer, so its approval also covers a part of the change
-	Revision   int64 // of the stock corrections, so that the fingerprint of an upper limit works only once
+	Revision   int64 // of the withheld units, so that the fingerprint of an [OfferChange] works only once
 }
 
 // Selection says which reservations behind a task are looked at.

@@ -7,12 +7,10 @@ import (
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
-	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/pgstore/claims"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
-	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -36,76 +34,50 @@ func init() {
 }
 
 // whyNotRestocked says why the deleted orders cannot be taken as restocked. It returns the zero text if the shop's sold
-// counter equals its active orders.
+// counter equals the active orders: those of the version, or else those of all rounds, which may share a row.
 //
 // For example, the shop had 60 orders and has deleted one. A counter of 59 allows the release. A counter of 60 does not, even if
-// that surplus was recorded earlier: it may be this very order, archived or deleted without a restock. Two errors can also
+// it was too high before: the surplus may be this very order, archived or deleted without a restock. Two errors can also
 // cancel out, so the operator must still vouch for the restock.
 func (a *Approver) whyNotRestocked(ctx context.Context, task int64, v reservation.VersionID) (texts.Text, error) {
-	count, err := a.keeper().Plan(ctx, v, ledger.Permission{})
-	noCounter := adviceWithoutCounter(count.Seen, task, v)
-	if count.Seen.Chain.Derived() { // such a counter is inferred from the orders, so it always seems to have fallen with them
-		return noCounter, nil
-	}
-
-	if why := whyLayoutInDoubt(count.Seen.Chain, task, v); err == nil && !why.IsZero() {
-		return why, nil
-	}
-	if err == nil && !count.Seen.HasRow {
-		err = stockcount.ErrNoRow
-	}
-	if allocator.Refused(err) {
-		return texts.Say("approval.restock_unknown", "error", err), nil
-	}
-
-	sold := count.Seen.Sold
-	active := count.Seen.Active
-	if row, orders, shared := count.Seen.Chain.SharedRow(); shared { // the surplus may be in another version's share
-		sold = row.Sold
-		active = orders
-	}
-
-	if err != nil || sold == active {
+	all, err := a.keeper().Counter().Rounds(ctx, []reservation.VersionID{v})
+	if err != nil {
 		return texts.Text{}, err
 	}
 
-	if sold > active && count.Seen.Chain.InheritsRow() {
-		return noCounter, nil
+	rounds := all[v]
+	own := rounds.Find(v.Version)
+	if own == nil {
+		return texts.Say("approval.no_counter"), nil
 	}
 
-	return texts.Say("approval.not_restocked", "sold", sold, "active", active), nil
+	why := whyCounterProvesNothing(ledger.Rounds{*own})
+	if !why.IsZero() && len(rounds) > 1 {
+		why = whyCounterProvesNothing(rounds)
+	}
+	if why.IsZero() {
+		return why, nil
+	}
+
+	return texts.Sentences(why, texts.Say("approval.accept_and_add", "task", task, "flags", texts.VersionFlags(v))), nil
 }
 
-// adviceWithoutCounter says how the units of deleted orders get back on sale if no counter can prove their restock. `--add` needs
-// free units beyond the quota. Without enough of those, `--follow` offers the restocked units themselves.
-func adviceWithoutCounter(o stockcount.Offer, task int64, v reservation.VersionID) texts.Text {
-	beyondQuota := o.Total - o.Facts().Granted()
-	if o.Chain.ShowsFree() {
-		beyondQuota = o.Chain.Surplus()
+// whyCounterProvesNothing returns the zero text if the sold counters of the rounds add up to their active orders.
+func whyCounterProvesNothing(rounds ledger.Rounds) texts.Text {
+	var active, unknown int64
+	for _, round := range rounds {
+		active += round.Active
+		unknown += round.Unknown
 	}
 
-	step := texts.Say("approval.no_own_counter_add", "flags", texts.VersionFlags(v))
-	if beyondQuota < max(o.Idle, 1) {
-		step = texts.Say("approval.no_own_counter_follow", "flags", texts.VersionFlags(v))
-	}
-
-	return texts.Sentences(texts.Say("approval.no_own_counter", "task", task), step)
-}
-
-// whyLayoutInDoubt returns a refusal if, after a roll, it is unknown which versions' orders the sold counter covers.
-// The layout could be guessed from the counter and the orders, but comparing those two would then prove nothing.
-func whyLayoutInDoubt(chain ledger.Chain, task int64, v reservation.VersionID) texts.Text {
-	flags := texts.VersionFlags(v)
-	switch {
-	case chain.RowMayBeReplaced():
-		return texts.Say("approval.row_replaced", "total", chain.Last().Row.Total, "flags", flags, "task", task)
-	case chain.Layout() != ledger.UnknownLayout:
-		return texts.Text{}
-	case chain.Find(v.Version).Row != nil:
-		return texts.Say("approval.layout_unknown", "flags", flags)
-	case chain.MayShareRow():
-		return texts.Say("approval.layout_unknown_without_row", "flags", flags, "task", task)
-	default: // no layout gives the version a counter
+	switch withoutOrder, counted := rounds.SoldWithoutOrder(); {
+	case !counted:
+		return texts.Say("approval.no_counter")
+	case unknown > 0:
+		return texts.Say("approval.orders_unknown", "n", unknown)
+	case withoutOrder != 0:
+		return texts.Say("approval.not_restocked", "sold", active+withoutOrder, "active", active)
+	default:
 		return texts.Text{}
 	}
 }

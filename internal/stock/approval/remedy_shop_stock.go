@@ -4,18 +4,15 @@ import (
 	"context"
 	"errors"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Redis offers more or less than the shop has, or the shop's counter of sold units differs from its orders. The
-// approval makes Redis follow the shop.
+// Redis offers more than the shop has, and the daemon may not withhold so many units by itself. The approval withholds them.
 func init() {
 	remedies[taskkind.ShopStock] = remedy{
 		find:  (*Approver).proposeOfferFor,
@@ -23,30 +20,13 @@ func init() {
 	}
 }
 
-// OfferChange is what [Follow] or [Book] does. Neither number changes while buyers buy, so a busy sale can be approved.
+// OfferChange is what [Follow] does. Regular orders keep changing a shortage, so it is an upper limit: an approval for 30
+// units withholds 30 of 33 missing ones, or all of 28.
 type OfferChange struct {
-	Units      int64 `json:"units"`      // added to Redis; below zero, taken out
-	Difference int64 `json:"difference"` // the shop's counter minus its active orders, as booked afterwards
+	Units int64 `json:"units"` // below zero, because they leave Redis
 }
 
-func (c OfferChange) does(action Action) texts.Text {
-	switch {
-	case action == Book:
-		return texts.Say("offer.book", "difference", c.Difference, "units", -c.Units)
-	case c.Units > 0:
-		return texts.Say("offer.again", "units", c.Units)
-	default:
-		return texts.Say("offer.follow", "units", -c.Units)
-	}
-}
-
-// offerAction is the action for a task about the shop's stock.
-func offerAction(t pgstore.Task) Action {
-	if t.Kind != reservation.TaskReturnsWaiting || t.Cause == reconcile.CheckOffersTooMany {
-		return Follow
-	}
-	return Book
-}
+func (c OfferChange) does() texts.Text { return texts.Say("offer.follow", "units", -c.Units) }
 
 func (a *Approver) keeper() *allocator.Keeper { return a.allocator.As(a.actor) }
 
@@ -60,26 +40,21 @@ func refusalOfOffer(err error, scope reservation.Scope) texts.Text {
 
 // planOffer counts the task's version. It returns no proposal if nothing is left to do.
 func (a *Approver) planOffer(ctx context.Context, plan Plan) (allocator.Plan, *Proposal, error) {
-	p := &Proposal{Scope: plan.Scope, ID: plan.Scope.Tag(), Action: offerAction(plan.Task)}
-	raises := plan.Task.Kind == reconcile.CheckOffersTooFew
-	keeper := a.keeper()
-	if plan.Task.Kind == reservation.TaskReturnsWaiting { // the daemon that opened the task resells
-		keeper = keeper.WithReselling()
-	}
-	change, err := keeper.Plan(ctx, plan.Scope.VersionID(), ledger.Permission{Book: p.Action == Book, Lower: !raises, Raise: raises})
+	change, err := a.keeper().Plan(ctx, plan.Scope.VersionID())
+	p := &Proposal{Scope: plan.Scope, ID: plan.Scope.Tag(), Expected: World{Offer: &OfferChange{-change.Withhold}}}
+
 	switch {
 	case allocator.Refused(err):
-		p.Action, p.Why, p.Expected.Offer = None, refusalOfOffer(err, plan.Scope), &OfferChange{}
-		return change, p, nil
-	case err != nil:
+		p.Action = None
+		p.Why = refusalOfOffer(err, plan.Scope)
+	case err != nil, change.Withhold == 0:
 		return change, nil, err
-	case p.Action == Follow && (change.Units() == 0 || change.Units() > 0 != raises), p.Action == Book && change.Difference == change.Seen.Corrections.Difference:
-		return change, nil, nil
+	default:
+		p.Action = Follow
+		p.Does = p.text(a.remedy)
+		p.Revision = change.Seen.Revision
 	}
-	p.Expected.Offer = &OfferChange{change.Units(), change.Difference}
-	p.UpperLimit = change.Seen.Chain.ShowsFree()
-	p.Revision = change.Seen.Corrections.Revision
-	p.Does = p.text(a.remedy)
+
 	return change, p, nil
 }
 
@@ -119,49 +94,34 @@ func (a *Approver) correctOffer(ctx context.Context, plan Plan, r *Result, by Ac
 		return err
 	}
 
-	change, approved := approvedPart(change, r.Expected.Offer)
 	switch {
 	case now == nil:
 		r.set(Already, texts.Say("recount.right"))
 	case now.Action == None:
 		r.set(Refused, now.Why)
-	case !approved:
-		r.set(Moved, now.Does)
 	default:
-		switch _, err := a.keeper().Correct(ctx, change, by.Reason); {
-		case errors.Is(err, pgstore.ErrCorrectedMeanwhile):
-			r.set(Moved, texts.Say("approval.faster"))
-		case allocator.Refused(err):
-			r.set(Refused, refusalOfOffer(err, r.Scope))
-		case err != nil:
-			r.failed(err)
-		default:
-			r.Does = OfferChange{change.Units(), change.Difference}.does(r.Action)
-			r.set(Applied, texts.Text{})
+		change.Withhold = min(change.Withhold, -r.Expected.Offer.Units)
+		if a.withhold(ctx, change, r, by) {
 			now = nil
 		}
 	}
+
 	return a.finishOne(ctx, plan, r, now)
 }
 
-// approvedPart returns what both the operator and a new count agree on. With a view of the free units, that is the smaller
-// change: an approval for 30 units withdraws 30 of 33 missing ones, or all of 28. With a counter, both must be the same.
-func approvedPart(change allocator.Plan, shown *OfferChange) (_ allocator.Plan, approved bool) {
-	if shown == nil {
-		return change, false
+// withhold carries out a change and sets its outcome.
+func (a *Approver) withhold(ctx context.Context, change allocator.Plan, r *Result, by Act) (applied bool) {
+	switch _, err := a.keeper().Correct(ctx, change, by.Reason); {
+	case errors.Is(err, pgstore.ErrCorrectedMeanwhile):
+		r.set(Moved, texts.Say("approval.faster"))
+	case allocator.Refused(err):
+		r.set(Refused, refusalOfOffer(err, r.Scope))
+	case err != nil:
+		r.failed(err)
+	default:
+		r.Does = OfferChange{change.Units()}.does()
+		r.set(Applied, texts.Text{})
 	}
 
-	same := *shown == OfferChange{change.Units(), change.Difference}
-	if same || !change.Seen.Chain.ShowsFree() {
-		return change, same
-	}
-	if shown.Units > 0 {
-		return change, change.Units() > 0 && change.Units() <= shown.Units
-	}
-
-	booked := change.Seen.Corrections.Difference
-	change.Plan = change.BookingAtMost(max(shown.Difference, booked), change.Seen.Holding).FollowingAtMost(-shown.Units)
-	changesAnything := change.Moves() || change.Difference != booked
-
-	return change, changesAnything && change.Units() >= shown.Units && change.Units() <= 0
+	return r.Outcome == Applied
 }

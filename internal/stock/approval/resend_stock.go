@@ -1,6 +1,7 @@
 package approval
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -159,28 +160,36 @@ type stockRow struct {
 	buckets  []reservation.Scope
 }
 
-// stockRowOf returns nil if no row serves the version, or a later round has taken it over: that round's demand is not counted here.
+// stockRowOf returns nil if no row serves the version.
 func (a *Approver) stockRowOf(ctx context.Context, v reservation.VersionID) (*stockRow, error) {
-	rows, err := a.postgres.StockRows(ctx, []reservation.VersionID{v})
+	sku := reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID}
+	registered, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: sku})
+	if err != nil {
+		return nil, err
+	}
+
+	versions := []reservation.VersionID{v}
+	for _, r := range registered {
+		versions = append(versions, r.Scope.VersionID())
+	}
+	slices.SortFunc(versions, func(a, b reservation.VersionID) int { return cmp.Compare(a.Version, b.Version) })
+	versions = slices.Compact(versions)
+
+	rows, err := a.postgres.StockRows(ctx, versions)
 	serving, found := rows.Serving[v]
 	if err != nil || !found {
 		return nil, err
 	}
 
-	versions, err := a.postgres.SharingRow(ctx, v)
-	if err != nil || !slices.Contains(versions, serving.ShownUnder) {
-		return nil, err
-	}
-
-	row := &stockRow{id: serving.ShownUnder, versions: versions}
-	registered, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: v.ActivityID, SKUID: v.SKUID}})
+	row := &stockRow{id: serving.ShownUnder}
+	row.versions = slices.DeleteFunc(versions, func(other reservation.VersionID) bool { return rows.Serving[other] != serving })
 	for _, r := range registered {
 		if slices.Contains(row.versions, r.Scope.VersionID()) {
 			row.buckets = append(row.buckets, r.Scope)
 		}
 	}
 
-	return row, err
+	return row, nil
 }
 
 // lostOrders lists the lost orders of all buckets of a stock row, as far as they can be read.

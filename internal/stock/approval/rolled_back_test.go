@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/stock/approval"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -29,7 +30,7 @@ func TestARolledBackOrderIsReleasedOnlyAfterItsRestock(t *testing.T) {
 	for _, c := range []struct{ change, undo, why string }{
 		{`UPDATE shop.stock SET sold = 2`, `UPDATE shop.stock SET sold = 1`, "counts 2 units as sold"},
 		{`UPDATE shop.stock SET sold = 0`, `UPDATE shop.stock SET sold = 1`, "counts 0 units as sold"},
-		{`ALTER VIEW seckill.stock_evidence RENAME TO gone`, `ALTER VIEW seckill.gone RENAME TO stock_evidence`, "does not show it"},
+		{`ALTER VIEW seckill.stock_evidence RENAME TO gone`, `ALTER VIEW seckill.gone RENAME TO stock_evidence`, "shows no sold counter"},
 	} {
 		s.exec(c.change)
 		report := s.mustApprove(task, release)
@@ -58,6 +59,49 @@ func TestARolledBackOrderIsReleasedOnlyAfterItsRestock(t *testing.T) {
 		t.Errorf("resolved: %t; the release limit counts %v, %v", report.Resolved, used, err)
 	}
 	s.wantAccepted()
+}
+
+// Version 1 has sold two units, and version 2 three. One of those orders is deleted.
+func TestAReleaseInALaterRoundNeedsAMatchingCounter(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		change string
+		want   approval.Outcome
+	}{
+		"a row per version, restocked":     {`UPDATE shop.stock SET sold = 2`, approval.Applied},
+		"a row per version, not restocked": {`SELECT`, approval.Nothing},
+		"one row, restocked":               {`DELETE FROM shop.stock WHERE sold = 2; UPDATE shop.stock SET sold = 4`, approval.Applied},
+		"one row, not restocked":           {`DELETE FROM shop.stock WHERE sold = 2; UPDATE shop.stock SET sold = 5`, approval.Nothing},
+		"a new row, restocked":             {`DELETE FROM shop.stock WHERE sold = 2; UPDATE shop.stock SET sold = 2`, approval.Applied},
+		"a new row, not restocked":         {`DELETE FROM shop.stock WHERE sold = 2`, approval.Nothing},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newShop(t)
+			s.sellOne()
+			s.sellOne()
+			rolled, err := s.daemon.Services.Sales.Roll(t.Context(), sales.Roll{ActivityID: s.scope.ActivityID, Retention: sales.DefaultRetention}, "alice", "test")
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			s.scope.Version = rolled[0].To
+			for range 3 {
+				s.sellOne()
+			}
+
+			s.exec(`DELETE FROM shop.orders WHERE reservation_id = $1`, s.ids[4])
+			s.exec(c.change)
+
+			report := s.mustApprove(s.task(reconcile.CheckOrderMissing), release)
+			wantOutcomes(t, report, map[approval.Outcome]int{c.want: 1})
+			if why := report.Results[0].Why.EN; c.want == approval.Nothing && !strings.Contains(why, "--action accept") {
+				t.Errorf("the refusal names no way out: %s", why)
+			}
+		})
+	}
 }
 
 // beforeFence is a sanity check that lets the shop act between an approval's last read and its fence.

@@ -37,45 +37,65 @@ func (s *shop) wantNoDrift() {
 	}
 }
 
-func TestApprovingFollowsTheShopsTotal(t *testing.T) {
+func withoutFollowing(c *config.Config) { c.Stock.Follow = config.FollowOff }
+
+func TestApprovingWithholdsAtMostTheUnitsShown(t *testing.T) {
 	t.Parallel()
-	s := newShop(t)
-	s.exec(`UPDATE shop.stock SET total = 15`)
+
+	s := newShop(t, withoutFollowing)
+	s.exec(`UPDATE shop.stock SET total = 12`)
 	task := s.tasksAfterAPass(1)[0]
 	s.show(task, all)
-	s.exec(`UPDATE shop.stock SET total = 12`)
-	wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Moved: 1})
-	s.wantStock(units, 0, 0)
-	if report := s.mustApprove(task, all); !report.Resolved {
+
+	s.exec(`UPDATE shop.stock SET total = 5`)
+	wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Applied: 1})
+	s.wantStock(12, 0, 0)
+
+	if report := s.mustApprove(s.tasksAfterAPass(1)[0], all); !report.Resolved {
 		t.Fatalf("%+v", report)
 	}
-	s.wantStock(12, 0, 0)
+	s.wantStock(5, 0, 0)
 	s.wantNoDrift()
 }
 
-func TestApprovingCorrectsADifference(t *testing.T) {
+func TestApprovedUnitsComeBackWithoutAnApproval(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		sold, available int64
-	}{"above": {9, units - 9}, "below": {0, units - 1}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := newShop(t, withReselling)
-			id := s.reserve(reservation.StatusEnqueued)
-			s.mustOrder(id)
-			s.exec(`UPDATE shop.stock SET sold = $1`, c.sold)
-			if report := s.mustApprove(s.tasksAfterAPass(1)[0], all); !report.Resolved {
-				t.Fatalf("%+v", report)
-			}
-			s.wantStock(c.available, 1, 0)
-			s.wantNoDrift()
-		})
+
+	s := newShop(t, withoutFollowing, withReselling)
+	s.mustOrder(s.reserve(reservation.StatusEnqueued))
+	s.exec(`UPDATE shop.stock SET sold = 9`)
+	if report := s.mustApprove(s.tasksAfterAPass(1)[0], all); !report.Resolved {
+		t.Fatalf("%+v", report)
 	}
+	s.wantStock(units-9, 1, 0)
+	s.wantNoDrift()
+
+	// The approval has renewed the few units that need none.
+	s.exec(`UPDATE shop.stock SET sold = 14`)
+	s.wantNoDrift()
+	s.wantStock(units-14, 1, 0)
+
+	s.exec(`UPDATE shop.stock SET sold = 1`)
+	s.wantNoDrift()
+	s.wantStock(units-1, 1, 0)
+}
+
+func TestAnApprovalMovesNothingOnceTheShortageIsOver(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t, withoutFollowing)
+	s.exec(`UPDATE shop.stock SET total = 12`)
+	task := s.tasksAfterAPass(1)[0]
+	s.show(task, all)
+
+	s.exec(`UPDATE shop.stock SET total = 100`)
+	wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Already: 1})
+	s.wantStock(units, 0, 0)
 }
 
 func TestTheDaemonFollowsDownUnasked(t *testing.T) {
 	t.Parallel()
-	s := newShop(t, func(c *config.Config) { c.Stock.Follow = config.FollowDown })
+	s := newShop(t)
 	s.exec(`UPDATE shop.stock SET total = 1`)
 	s.tasksAfterAPass(0)
 	s.wantStock(1, 0, 0)
@@ -104,7 +124,7 @@ func TestAnApprovalOutlastsRegularOrders(t *testing.T) {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			t.Parallel()
 
-			s := newShop(t, withReselling, func(settings *config.Config) { settings.Returns.Enabled = c.resells })
+			s := newShop(t, withoutFollowing, withReselling, func(settings *config.Config) { settings.Returns.Enabled = c.resells })
 			s.exec(`DELETE FROM seckill.reference_version; DROP VIEW seckill.stock_evidence;
 				CREATE VIEW seckill.stock_evidence AS SELECT activity_id, sku_id, total - sold AS free FROM shop.stock;
 				GRANT SELECT ON seckill.stock_evidence TO PUBLIC; UPDATE shop.stock SET total = 10`)

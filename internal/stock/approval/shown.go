@@ -46,27 +46,27 @@ func (p Plan) Fingerprint() (string, error) {
 	}
 
 	var limit string
-	if first := due[0]; first.UpperLimit {
-		limit = fmt.Sprintf(limitFormat, first.Expected.Offer.Units, first.Expected.Offer.Difference)
+	if first := due[0]; first.Action == Follow {
+		limit = fmt.Sprintf(limitFormat, first.Expected.Offer.Units)
 		fmt.Fprintln(sum, first.Revision)
 	}
 
 	return limit + hex.EncodeToString(sum.Sum(nil)) + "," + strings.Join(ids, ","), nil
 }
 
-// limitFormat precedes the hash of a proposal that is an upper limit, because no later count finds those numbers again.
-const limitFormat = "%d:%d:"
+// limitFormat precedes the hash of an [OfferChange], because a later count may not find its number again.
+const limitFormat = "%d:"
 
-// restoreLimit gives such a proposal the numbers that were shown.
+// restoreLimit gives such a proposal the number that was shown.
 func (p Plan) restoreLimit(fingerprint string) {
-	if len(p.Proposals) != 1 || !p.Proposals[0].UpperLimit {
+	if len(p.Proposals) != 1 || p.Proposals[0].Action != Follow {
 		return
 	}
 
 	var shown OfferChange
-	if _, err := fmt.Sscanf(fingerprint, limitFormat, &shown.Units, &shown.Difference); err == nil {
+	if _, err := fmt.Sscanf(fingerprint, limitFormat, &shown.Units); err == nil && shown.Units < 0 {
 		p.Proposals[0].Expected.Offer = &shown
-		p.Proposals[0].Does = shown.does(p.Proposals[0].Action)
+		p.Proposals[0].Does = shown.does()
 	}
 }
 
@@ -172,7 +172,6 @@ func (a *Approver) Recall(ctx context.Context, plan Plan) (Plan, error) {
 			// Keep the fresh one: it has the same evidence, and also describes the difference.
 		default:
 			p.Scope = plan.Proposals[i].Scope
-			p.UpperLimit = plan.Proposals[i].UpperLimit
 			p.Revision = plan.Proposals[i].Revision
 			plan.Proposals[i] = p
 		}

@@ -137,10 +137,11 @@ func (k Stock) judgeRows(sales []Sale) (all []Finding) {
 	for _, s := range sales {
 		row, found := k.rows.Serving[s.VersionID]
 		free := max(row.Free, 0)
+		stock := k.versions[s.VersionID]
 
 		switch {
-		case found && k.takenUnasked[s.VersionID] > 0:
-			what := texts.Say("ready.withheld", "free", free, "withheld", k.takenUnasked[s.VersionID], "units", s.units+k.takenUnasked[s.VersionID])
+		case found && stock.Unasked > 0: // an operator who has followed the shortage means to sell fewer
+			what := texts.Say("ready.withheld", "free", free, "withheld", stock.Withheld, "units", stock.Quota)
 			all = append(all, s.finding(FreeUnits, NotReady, what, texts.Say("ready.withheld_step", "flags", texts.VersionFlags(s.VersionID))))
 		case found && free < s.units:
 			step := texts.Say("ready.short_step", "flags", texts.VersionFlags(s.VersionID))
@@ -158,8 +159,6 @@ func (k Stock) judgeRows(sales []Sale) (all []Finding) {
 			all = append(all, s.finding(StockRow, NotReady, texts.Say("ready.misspelled", "typed", wrong.Typed, "row", wrong.InShop), step))
 		case k.dismissed[s.VersionID]:
 			all = append(all, s.finding(StockRow, Skipped, texts.Say("ready.dismissed"), texts.Text{}))
-		case s.rolledInto && !k.reference: // a capped row and an empty shared one look alike
-			all = append(all, s.finding(StockRow, NotReady, texts.Say("ready.no_row_or_empty"), texts.Say("ready.no_row_or_empty_step", "units", s.units)))
 		default:
 			all = append(all, s.finding(StockRow, NotReady, texts.Say("ready.no_row"), texts.Say("ready.no_row_step", "units", s.units)))
 		}
@@ -172,7 +171,7 @@ func (k Stock) judgeRows(sales []Sale) (all []Finding) {
 func (k Stock) noteEmpty(sales []Sale) []Finding {
 	var skus []string
 	for _, s := range sales {
-		if !s.Started && s.obstacle == "" && s.units+k.takenUnasked[s.VersionID] == 0 {
+		if !s.Started && s.obstacle == "" && s.units+k.versions[s.VersionID].Withheld == 0 {
 			skus = append(skus, s.SKUID)
 		}
 	}

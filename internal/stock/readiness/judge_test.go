@@ -45,6 +45,11 @@ func (s *shop) showRow(free int64, numbers ...int64) {
 	}
 }
 
+// withhold lets the sale's quota have one more unit, which is withheld.
+func (s *shop) withhold(unasked int64) {
+	s.stock.versions = map[reservation.VersionID]pgstore.VersionStock{version(1): {Quota: 11, Withheld: 1, Unasked: unasked}}
+}
+
 func (s *shop) hour(n int) time.Time { return s.now.Add(time.Duration(n) * time.Hour) }
 
 func (s *shop) create(id reservation.VersionID, from, until int) {
@@ -102,7 +107,8 @@ func TestJudge(t *testing.T) {
 			s.services.gatewaysReporting = 1
 		}},
 		{"one unit short", "not_ready free_units", func(s *shop) { s.showRow(9, 1) }},
-		{"withheld unasked", "not_ready free_units", func(s *shop) { s.stock.takenUnasked = map[reservation.VersionID]int64{version(1): 1} }},
+		{"withheld unasked", "not_ready free_units", func(s *shop) { s.withhold(1) }},
+		{"withheld by an operator", "ready", func(s *shop) { s.withhold(0) }},
 		{"an overdrawn row", "not_ready free_units", func(s *shop) { s.showRow(-2, 1) }},
 		{"another version's row", "not_ready stock_row", func(s *shop) { s.showRow(10, 0) }},
 		{"no stock view", "ready stock_row", func(s *shop) { s.stock = Stock{} }},
@@ -211,17 +217,5 @@ func TestManyMissingRowsHideNoOtherFinding(t *testing.T) {
 	brief := fmt.Sprint(s.report().Lines(false))
 	if !strings.Contains(brief, "47 more SKUs") || !strings.Contains(brief, "No consumer") || len(s.report().Lines(true)) != 51 {
 		t.Error(brief)
-	}
-}
-
-func TestARolledVersionsEmptyRowMayBeShared(t *testing.T) {
-	t.Parallel()
-
-	s := newShop()
-	s.roll()
-	s.showRow(0, 1)
-
-	if got := s.report().Findings[0].Text().EN; !strings.Contains(got, "no stock row") || !strings.Contains(got, "restock") {
-		t.Error(got)
 	}
 }

@@ -24,11 +24,11 @@ const Patience = 3 * time.Second
 type Stock struct {
 	Err error // why it is unknown
 
-	rows         pgstore.StockRows
-	reference    bool                            // the table is shop.stock
-	dismissed    map[reservation.VersionID]bool  // an operator has said that the sale needs no row
-	takenUnasked map[reservation.VersionID]int64 // see [pgstore.Store.TakenUnasked]
-	misspelled   map[reservation.VersionID]pgstore.Misspelling
+	rows       pgstore.StockRows
+	reference  bool                           // the table is shop.stock
+	dismissed  map[reservation.VersionID]bool // an operator has said that the sale needs no row
+	versions   map[reservation.VersionID]pgstore.VersionStock
+	misspelled map[reservation.VersionID]pgstore.Misspelling
 }
 
 // ReadStock queries the stock view once for all sales.
@@ -49,7 +49,7 @@ func ReadStock(ctx context.Context, store *pgstore.Store, sales []Sale) (k Stock
 		return k
 	}
 
-	dismissed, err := store.Tasks.DismissedAgo(ctx, reservation.Task{Kind: reconcile.CheckOffersTooFew, Cause: reconcile.CauseNoStockRow}, scopes)
+	dismissed, err := store.Tasks.DismissedAgo(ctx, reservation.Task{Kind: reconcile.CheckOffersTooMany, Cause: reconcile.CauseNoStockRow}, scopes)
 	if err != nil {
 		return Stock{Err: err}
 	}
@@ -59,7 +59,7 @@ func ReadStock(ctx context.Context, store *pgstore.Store, sales []Sale) (k Stock
 		_, k.dismissed[scope.VersionID()] = dismissed[scope.Tag()]
 	}
 
-	if k.takenUnasked, err = store.TakenUnasked(ctx, versions); err != nil {
+	if k.versions, err = store.Stocks(ctx, versions); err != nil {
 		return Stock{Err: err}
 	}
 	withoutRow := slices.DeleteFunc(versions, func(v reservation.VersionID) bool { _, found := k.rows.Serving[v]; return found })

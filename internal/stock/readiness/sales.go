@@ -16,12 +16,11 @@ type Sale struct {
 	StartsAt, EndsAt time.Time
 	Started          bool
 
-	units      int64               // that Redis will offer
-	current    int64               // the version that gateways will use
-	rolledInto bool                // a roll has given it its units
-	obstacle   stores.Availability // of a bucket that will not open by itself
-	omitted    bool                // a later version has the same time slot, but lacks its SKU
-	planned    bool                // it is about to be created
+	units    int64               // that Redis will offer
+	current  int64               // the version that gateways will use
+	obstacle stores.Availability // of a bucket that will not open by itself
+	omitted  bool                // a later version has the same time slot, but lacks its SKU
+	planned  bool                // it is about to be created
 }
 
 // StartsWithin is false once the sale has started.
@@ -95,18 +94,14 @@ func (s Sale) correctedBy(later *Sale) bool {
 
 func registeredSales(buckets []stores.LiveBucket) map[reservation.VersionID]*Sale {
 	sales := map[reservation.VersionID]*Sale{}
-	rolledInto := map[reservation.VersionID]bool{}
 
 	for _, b := range buckets {
 		id := b.Scope.VersionID()
-		if b.Moved {
-			rolledInto[b.SuccessorID()] = true
-		}
 		if b.Moved || b.State == reservation.ScopeClosed || b.Ended() || b.EndedByOwner() {
 			continue
 		}
 
-		s := cmp.Or(sales[id], &Sale{VersionID: id, StartsAt: b.StartsAt, EndsAt: b.EndsAt, Started: b.Started(), rolledInto: rolledInto[id]})
+		s := cmp.Or(sales[id], &Sale{VersionID: id, StartsAt: b.StartsAt, EndsAt: b.EndsAt, Started: b.Started()})
 		s.units += unitsOf(b)
 		s.obstacle = cmp.Or(s.obstacle, obstacleOf(b))
 		sales[id] = s

@@ -205,7 +205,7 @@ func TestAnAcceptedEditKeepsItsUnitAtHome(t *testing.T) {
 
 func TestWhatKeepsASalePaused(t *testing.T) {
 	t.Parallel()
-	s := newShop(t, withoutFilling)
+	s := newShop(t, withoutFilling, func(c *config.Config) { c.Stock.Follow = config.FollowOff })
 	lowered, soldOut, uneven, late := s.create("a", 1), s.create("b", 1), s.create("c", 2), s.create("d", 1)
 	s.exec(`UPDATE shop.stock SET total = 4 WHERE sku_id = 'a'`)
 	for range 11 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -33,6 +34,8 @@ func (r *run) reopen(ctx context.Context) error {
 		}
 	}
 
+	r.followShop(ctx)
+
 	if err := r.sales.ReopenRebuilt(ctx, r.plan.scopes(), r.actor, r.reason); err != nil {
 		return err
 	}
@@ -56,6 +59,25 @@ func (r *run) reopen(ctx context.Context) error {
 	r.noteImported()
 
 	return r.resolveTasks(ctx, ended)
+}
+
+// followShop applies the stock rule to the rebuilt versions, since the shop may have sold their goods elsewhere meanwhile.
+func (r *run) followShop(ctx context.Context) {
+	var versions []reservation.VersionID
+	for _, v := range r.plan.with(Planned) {
+		if len(v.unclosed()) > 0 && v.buckets[0].EndsAt.After(time.Now()) {
+			versions = append(versions, v.VersionID)
+		}
+	}
+
+	followed, warnings := r.sales.FollowAtOnce(ctx, versions, r.actor)
+	r.plan.Notes = append(r.plan.Notes, warnings...)
+
+	for _, v := range r.plan.with(Planned) {
+		available := max(v.Left+followed[v.VersionID].Units, 0)
+		v.Units += available - v.Left
+		v.Left = available
+	}
 }
 
 // complete lets the buckets answer buyers again, instead of SYSTEM_BUSY. It runs after the end of the rebuild is recorded,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
@@ -87,12 +86,13 @@ func (b *Rebuilder) dropRestocked(ctx context.Context, v *Version) (visible bool
 		}
 	}
 
-	stock, err := b.postgres.ShopStock(ctx, v.VersionID)
-	if err != nil || !stock.Visible {
+	stocks, err := b.postgres.Stocks(ctx, []reservation.VersionID{v.VersionID})
+	stock := stocks[v.VersionID]
+	if err != nil || !stock.HasRow || stock.Row.FreeOnly {
 		return false, err
 	}
 
-	holding := ledger.Row{Total: stock.Total, Sold: stock.Sold}.HeldByCancelled(units, held)
+	holding := stock.Row.HeldByCancelled(units, held)
 	kept := min(holding, v.held(cancelledOrder))
 	v.holders[cancelledOrder] = v.holders[cancelledOrder][:kept]
 

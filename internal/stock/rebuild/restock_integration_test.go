@@ -49,3 +49,19 @@ func TestRestockedUnitsOfAnImportedSaleGoBackOnSale(t *testing.T) {
 		})
 	}
 }
+
+func TestARebuildWithholdsWhatTheShopHasLostMeanwhile(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	b := s.create("sku", 1)
+	s.sell(b[0], 2)
+	s.lose(b...)
+	s.exec(`UPDATE shop.stock SET total = 3`)
+
+	if left := s.rebuild(rebuild.Rebuilt).Versions[0].Left; left != 1 {
+		t.Errorf("the rebuild reports %d available units, want 1", left)
+	}
+	s.wantStock("ACTIVE 1/3", b...)
+	s.wantConsistent()
+}

@@ -70,6 +70,7 @@ func Options(c config.Config, in reservation.Selection, deep bool) reconcile.Opt
 	return reconcile.Options{
 		Filter: in, Deep: deep, Settle: c.Reconcile.Settle, Batch: c.Reconcile.Batch, Rate: c.Reconcile.Rate,
 		StuckAfter: c.Transfer.StuckAfter, Returns: c.Returns.Enabled, InProgress: InProgress(c.Policy()), AwaitLatePayments: c.Returns.Enabled,
+		FollowsDown: c.FollowsDown(),
 	}
 }
 
@@ -77,7 +78,7 @@ func Options(c config.Config, in reservation.Selection, deep bool) reconcile.Opt
 func RepairOptions(c config.Config, keeper *allocator.Keeper, actor string, limit int, approve func(planned int) bool) *reconcile.RepairOptions {
 	return &reconcile.RepairOptions{
 		Follower: keeper, Actor: actor, Max: limit, Approve: approve, Policy: c.Policy(),
-		FillDeficit: c.Transfer.FillDeficit == config.FillAuto, OnlyEditsFollowed: c.Stock.Follow != config.FollowDown,
+		FillDeficit: c.Transfer.FillDeficit == config.FillAuto,
 	}
 }
 

@@ -8,9 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -26,7 +24,10 @@ func TestTheCurrentRoundsRestockCoversNoAddition(t *testing.T) {
 			s.cancel(s.sell(3)...)
 
 			add := func(units int64) error {
-				return s.postgres.CheckAdjustment(t.Context(), transfer.SupplyRequest{Key: s.scope.VersionID(), Units: units}, pgstore.Backing{})
+				books, err := s.keeper().Books(t.Context(), s.scope.VersionID())
+				s.must(err)
+
+				return s.keeper().CheckAddition(t.Context(), books, units, false)
 			}
 
 			s.must(add(1))
@@ -42,62 +43,45 @@ func TestADeliveryGoesOnSaleOnce(t *testing.T) {
 	t.Parallel()
 
 	for name, c := range map[string]struct {
-		resells, putBack bool
-		fits             int64
+		resells, returned bool
+		fits              int64
 	}{
-		"the withheld units are back":     {resells: true, putBack: true, fits: 6},
-		"they are still withheld":         {resells: true, fits: 10},
-		"cancelled orders are not resold": {fits: 10},
+		"the refunded units are back on sale": {resells: true, returned: true, fits: 6},
+		"their orders still hold them":        {resells: true, fits: 6},
+		"cancelled orders are not resold":     {fits: 10},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newWarehouse(t, 6, 6, counterColumns)
 			s.settings.Returns.Enabled = c.resells
 			s.refund(s.sell(6)[:4]...)
-			if c.resells {
-				s.want(s.twice(), "returned=4", 0)
-			}
 
 			s.sql(`UPDATE shop.warehouse SET goods = 16`)
-			if c.putBack {
-				s.want(s.twice(), "", 4)
+			if c.returned {
+				s.want(s.twice(), "returned=4", 4)
 			}
 
 			for _, tooMany := range []int64{c.fits + 1, 50} {
-				if err := s.addAsOperator(tooMany); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("--add %d fits", c.fits)) {
+				if err := s.adjust(s.scope, tooMany); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("--add %d fits", c.fits)) {
 					t.Fatalf("adding %d units: %v", tooMany, err)
 				}
 			}
 
-			s.must(s.addAsOperator(c.fits))
-			if c.resells {
-				s.must(s.twice().Err)
-			}
+			s.must(s.adjust(s.scope, c.fits))
+			s.must(s.twice().Err)
 			s.equal("available", s.available(), int64(10))
 		})
 	}
 }
 
-func TestUnitsThatComeBackAfterTheCountStopAnAddition(t *testing.T) {
-	s := newWarehouse(t, 6, 6, counterColumns)
-	s.refund(s.sell(6)[:4]...)
-	s.want(s.twice(), "returned=4", 0)
-	s.sql(`UPDATE shop.warehouse SET goods = 16`)
+// So a pass that restores them between the check and the addition does no harm.
+func TestWithheldUnitsComeBeforeAnAddition(t *testing.T) {
+	s := newWarehouse(t, 6, 2, counterColumns)
+	s.want(s.twice(), "", 2)
+	s.sql(`UPDATE shop.warehouse SET goods = 12`)
 
-	books, err := s.keeper().Books(t.Context(), s.scope.VersionID())
-	s.must(err)
-	count, err := s.keeper().Addable(t.Context(), books, 10)
-	s.must(err)
-	s.want(s.twice(), "", 4)
-
-	err = s.postgres.CheckAdjustment(t.Context(), transfer.SupplyRequest{Key: s.scope.VersionID(), Units: 10}, pgstore.Backing{Count: count})
-	s.equal("refused", errors.Is(err, pgstore.ErrTotalNotRaised), true)
-}
-
-func (s *sale) addAsOperator(units int64) error {
-	request := transfer.SupplyRequest{Key: s.scope.VersionID(), Units: units, Actor: "test", Reason: "delivery"}
-	_, err := s.operator().Adjustment(s.t.Context(), sales.Adjustment{SupplyRequest: request})
-
-	return err
+	s.equal("all 10 are refused", errors.Is(s.adjust(s.scope, 10), pgstore.ErrTotalNotRaised), true)
+	s.must(s.adjust(s.scope, 6))
+	s.want(s.twice(), "", 12)
 }
 
 func TestOnlyAnOperatorAgreesToASmallerSale(t *testing.T) {
@@ -105,9 +89,9 @@ func TestOnlyAnOperatorAgreesToASmallerSale(t *testing.T) {
 	want := func(when string, units int64) {
 		t.Helper()
 
-		taken, err := s.postgres.TakenUnasked(t.Context(), []reservation.VersionID{s.scope.VersionID()})
+		taken, err := s.postgres.Stocks(t.Context(), []reservation.VersionID{s.scope.VersionID()})
 		s.must(err)
-		s.equal(when, taken[s.scope.VersionID()], units)
+		s.equal(when, taken[s.scope.VersionID()].Unasked, units)
 	}
 
 	s.want(s.twice(), "", 0)

@@ -3,12 +3,11 @@
 package reselling_test
 
 import (
+	"slices"
 	"sync"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -117,57 +116,6 @@ func TestNoOrderWaitsInAnAbandonedBucket(t *testing.T) {
 	s.equal("recorded", s.text(`SELECT count(*)::text FROM seckill.audit_log WHERE action = 'order_lacks_unit'`), "0")
 }
 
-func TestStockInTheLastVersionEndsTheOversaleOfARolledOne(t *testing.T) {
-	s := resold(t)
-	s.roll()
-	last := s.roll()
-	s.sweep()
-	s.setStatus("PAID", 0, []string{"ann"})
-	oversold := func() int { return s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold] }
-	s.equal("with five orders for four units", oversold(), 1)
-	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: last.VersionID(), Units: 1, Actor: "alice"}})
-	s.must(err)
-	s.equal("with a fifth unit", oversold(), 0)
-	s.equal("on sale", s.availableIn(last), []int64{0})
-	s.sweep()
-	s.sql(`UPDATE seckill.order_without_unit SET noted_at = noted_at - $1::interval`, pgstore.UnitPatience)
-	s.equal("covered and uncovered orders", s.longWaits(), []int{1, 0})
-}
-
-// paidLateAfterARoll pays a cancelled order of a rolled version. For that, the shop adds units to the old version's
-// total, and removes units from the next one's.
-func paidLateAfterARoll(t *testing.T, units int64, added, removed int) (s *sale, next reservation.Scope) {
-	t.Helper()
-	s = newSelling(t, units)
-	late := s.sell(1)
-	s.cancel(late...)
-	s.want(s.twice(), "returned=1", units)
-	next = s.roll()
-	const resize = `UPDATE shop.stock SET total = total + $1 WHERE activity_version = $2`
-	s.sql(resize, added, s.scope.Version)
-	s.sql(resize, -removed, next.Version)
-	s.setStatus("PAID", added, late)
-	return s, next
-}
-
-func TestAUnitMovedBackForALatePaymentCountsOnce(t *testing.T) {
-	for name, c := range map[string]struct{ added, removed, oversold int }{
-		"moved back":                       {1, 1, 0},
-		"the new version still sells it":   {1, 0, 1},
-		"the old version does not have it": {0, 1, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s, next := paidLateAfterARoll(t, 1, c.added, c.removed)
-			if c.removed == 0 {
-				s.buy(next, "kim")
-			}
-			s.followDown()
-			s.equal("on sale", s.availableIn(next), []int64{0})
-			s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], c.oversold)
-		})
-	}
-}
-
 // A withdrawn unit that the shop lacks covers no late payment.
 func TestOtherWithdrawnUnitsDoNotCoverALatePayment(t *testing.T) {
 	const soldOffline, writtenOff = "sold = sold + 1", "total = total - 1"
@@ -196,20 +144,7 @@ func TestOtherWithdrawnUnitsDoNotCoverALatePayment(t *testing.T) {
 			s.buy(next, "lee")
 			s.sql(`ALTER TABLE shop.stock DROP CONSTRAINT stock_check`) // the shop accepts the payment without stock
 			s.setStatus("PAID", 1, late[:1])
-			s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], 1)
+			s.equal("oversold", slices.Contains(kindsAndCauses(s.repair()), "oversold active"), true)
 		})
 	}
-}
-
-func TestAReversedRefundDoesNotUseTheUnitThatWasMovedBack(t *testing.T) {
-	s, next := paidLateAfterARoll(t, 2, 1, 1)
-	s.followDown()
-
-	s.buy(next, "kim")
-	s.setStatus("CANCELLED", 0, []string{"kim"})
-	s.twice()
-	s.followDown()
-	s.equal("withheld", s.text(`SELECT sum(withheld)::text FROM seckill.scope_allocation`), "1")
-	s.setStatus("PAID", 0, []string{"kim"})
-	s.equal("oversold", s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold], 0)
 }

@@ -11,43 +11,43 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// decide reads PostgreSQL and returns, by scope, the holders whose units are due.
-func (s *sweep) decide(ctx context.Context, v *version, holders []reservation.Member) (map[reservation.Scope][]reservation.Member, error) {
-	if len(holders) == 0 {
-		return nil, nil
-	}
+// decide reads PostgreSQL, and returns the holders whose orders are cancelled. If there are any, or the version may have a gap,
+// it also returns a count of the version.
+func (s *sweep) decide(ctx context.Context, v *version, holders []reservation.Member) ([]cancellation, *allocator.Reading, error) {
 	asked := time.Now()
 	records, err := s.readRecords(ctx, v, holders)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	answered := time.Now()
+
 	cancelled, lagging := s.provenCancelled(holders, records)
 	s.fail(s.advance(ctx, lagging))
-	since := func(m reservation.Member) time.Time { return cmp.Or(s.cancelledSince[hashVersionOf(m)], answered) }
-	ripe := func(m reservation.Member) bool { return max(asked.Sub(since(m)), 0) >= s.policy.Grace }
-	var reading *allocator.Reading
-	if slices.ContainsFunc(cancelled, ripe) || len(cancelled) > 0 && s.mayHaveTask(v.VersionID) { // a count costs too much for every grace
-		if reading, err = s.read(ctx, v, cancelled); err != nil {
-			return nil, err
-		}
-		if reading != nil && reading.Records != nil { // only these are of the same snapshot as the counter
-			cancelled, _ = s.provenCancelled(cancelled, reading.Records)
-		}
+	if len(cancelled) == 0 && !v.mayHaveGap {
+		return nil, nil, nil
 	}
-	if reading != nil && reading.HasRow {
-		s.judgeTotal(ctx, v, holders, records, reading)
+
+	reading, err := s.read(ctx, v, cancelled)
+	if err != nil {
+		return nil, nil, err
 	}
-	for _, m := range cancelled {
-		s.stillCancelled[hashVersionOf(m)] = since(m)
+	if reading != nil && reading.Records != nil { // only these are of the same snapshot as the stock row
+		cancelled, _ = s.provenCancelled(cancelled, reading.Records)
 	}
-	return s.passGate(v, cancelled, reading, ripe), nil
+
+	all := make([]cancellation, len(cancelled))
+	for i, m := range cancelled {
+		since := cmp.Or(s.cancelledSince[hashVersionOf(m)], answered)
+		s.stillCancelled[hashVersionOf(m)] = since
+		all[i] = cancellation{Member: m, ripe: max(asked.Sub(since), 0) >= s.policy.Grace}
+	}
+	return all, reading, nil
 }
 
-// mayHaveTask reports whether a task returns_waiting may be open for the version. It must not end without a count.
-func (s *sweep) mayHaveTask(v reservation.VersionID) bool {
-	_, mismatched := s.mismatched[v]
-	return mismatched || !s.checkedAll
+// cancellation is a cancelled order that still holds its unit.
+type cancellation struct {
+	reservation.Member
+	ripe bool // its grace is over
 }
 
 // readRecords reads claims and orders. If orders name no version, their claims first learn it from the hashes.

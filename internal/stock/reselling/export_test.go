@@ -8,31 +8,26 @@ import (
 )
 
 // Sweep is one pass that neither rests nor waits.
-func (r *Reseller) Sweep(ctx context.Context) Outcome { return r.sweep(ctx, nil).out }
+func (r *Reseller) Sweep(ctx context.Context) Outcome { return r.sweep(ctx, &sweep{}).out }
 
-// Age makes everything that the returner remembers older.
+// Age makes everything that the reseller remembers older.
 func (r *Reseller) Age(by time.Duration) {
 	age(r.cancelledSince, by)
-	for v, status := range r.mismatched {
-		status.ActiveAt = status.ActiveAt.Add(-by)
-		r.mismatched[v] = status
-	}
-	age(r.caughtUpAt, by)
+	age(r.suspectSince, by)
+
 	for _, s := range r.settled {
 		age(s.readAt, by)
 	}
-	for v, st := range r.standing {
-		st.since = st.since.Add(-by)
-		r.standing[v] = st
+	for v, review := range r.reviews {
+		review.at = review.at.Add(-by)
+		r.reviews[v] = review
 	}
-	for v, a := range r.agreed {
-		a.since = a.since.Add(-by)
-		r.agreed[v] = a
+	for _, gaps := range r.gaps {
+		for i := range gaps {
+			gaps[i].At = gaps[i].At.Add(-by)
+		}
 	}
-	for v, w := range r.totals {
-		w.at = w.at.Add(-by)
-		r.totals[v] = w
-	}
+
 	r.restUntil = r.restUntil.Add(-by)
 	r.slowAt = r.slowAt.Add(-by)
 

@@ -29,20 +29,19 @@ type version struct {
 	selling   []reservation.Scope // its scopes that are not closed
 	closed    []reservation.Scope // its closed scopes, whose units are returned only to waiting orders
 	scopes    []reservation.Scope // those of both whose cancelled orders may give up a unit
-	excess    int64               // orders that must go on waiting: see [ledger.Chain.Shortfall]
-	rolled    bool                // its unsold units have moved to a later version
-	mayOwe    bool                // orders of a rolled version may need its units
 	cancelled map[reservation.Scope][]reservation.Ref
 	lines     []pgstore.OrderRef // the inactive lines of its orders
-	waiver    waiver
 
-	watch           *totalWatch // nil unless this sweep has watched its total
-	totalIsLower    bool        // the shop lacks units that Redis would offer after the returns
-	refusesWriteOff bool        // so no unit is returned
+	stock      pgstore.VersionStock // zero unless this sweep has reviewed it
+	mayHaveGap bool                 // apart from the units that cancelled orders hold
 
-	tally *tallyReading // nil unless this sweep has counted it
-	holds bool          // a cancelled order still holds a unit
+	tally    *tallyReading // nil unless this sweep has counted it
+	holds    bool          // a cancelled order still holds a unit
+	restocks restocks      // zero until it is judged
 }
+
+// sells reports whether somebody can still buy its units.
+func (v *version) sells() bool { return !v.ended && len(v.selling) > 0 }
 
 // locate groups the reservations of orders by their scopes, each once.
 func (v *version) locate(orders []pgstore.OrderRef) map[reservation.Scope][]reservation.Ref {
@@ -75,7 +74,7 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 	var ids []reservation.VersionID
 	for _, r := range registered { // sorted by version
 		if id := r.Scope.VersionID(); len(ids) == 0 || ids[len(ids)-1] != id {
-			ids, versions = append(ids, id), append(versions, &version{VersionID: id, buckets: r.Buckets, ended: true, rolled: r.Moved})
+			ids, versions = append(ids, id), append(versions, &version{VersionID: id, buckets: r.Buckets, ended: true})
 		}
 		v := versions[len(versions)-1]
 		v.ended = v.ended && s.hasEnded(r)
@@ -88,6 +87,10 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 	}
 
 	s.shared = skuOf(ids[0]) != skuOf(ids[len(ids)-1])
+	if !s.resells {
+		return versions, nil
+	}
+
 	err = s.readTogether(ctx, versions, func(some []*version) error { return s.findCancelled(ctx, some) })
 
 	return slices.DeleteFunc(versions, s.timedOut), err
@@ -200,7 +203,7 @@ func (s *sweep) unsettled(scope reservation.Scope, returnedTotal int64, refs []r
 		open = append(open, ref)
 	}
 	s.stillSettled[scope] = now
-	return slices.DeleteFunc(open, func(ref reservation.Ref) bool { return s.only != nil && !s.only[ref] })
+	return open
 }
 
 // Unsold counts the cancelled orders that still hold a unit, in some versions with so many buckets each. Unlike [Reseller.Look],

@@ -42,6 +42,7 @@ func TestCancelledOrdersAreNoDifferenceInTheOffer(t *testing.T) {
 	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: -1, Actor: "alice"}})
 	s.must(err)
 	s.equal("the shop's total after a withdrawal", s.shopTotals(), "6")
+	s.want(s.twice(), "", 2)
 }
 
 // The shop is told to lower its stock by this number.

@@ -3,10 +3,12 @@ package reselling_test
 import (
 	"testing"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stock/reconcilerun"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func (s *sale) follow(dryRun bool) sales.Adjusted {
@@ -30,6 +32,7 @@ func kindsAndCauses(r *reconcile.Report) (tasks []string) {
 
 func TestRedisFollowsTheShopsTotal(t *testing.T) {
 	s := newSelling(t, 10)
+	s.settings.Stock.Follow = config.FollowOff
 	s.sell(3)
 	s.sql(`UPDATE shop.stock SET total = 4`)
 	report := s.repair()
@@ -42,28 +45,21 @@ func TestRedisFollowsTheShopsTotal(t *testing.T) {
 	s.wantClean()
 
 	s.sql(`UPDATE shop.stock SET total = 12`)
-	report = s.followDown()
-	s.equal("a higher total", findings(report), []string{"warning offers_too_few"})
-	s.equal("its task", kindsAndCauses(report), []string{"offers_too_few followed_units_free"})
-	s.equal("its verdict", report.Verdict, reconcile.VerdictConsistent)
-	_, err := s.keeper().FollowDown(t.Context(), s.scope.VersionID())
-	s.must(err)
-	s.equal("only a person raises", s.available(), int64(1))
-	s.approve(ledger.Permission{Raise: true})
-	s.equal("an approval offers what was granted", s.available(), int64(7))
-	report = s.repair()
-	s.equal("the rest is a warning without a task", append(findings(report), kindsAndCauses(report)...), []string{"warning offers_too_few"})
-	s.equal("following", []int64{s.follow(false).Units, s.available()}, []int64{2, 9})
+	s.equal("a higher total", findings(s.followDown()), []string(nil))
+	s.equal("a repair adds no unit", s.available(), int64(1))
+	s.want(s.twice(), "", 7)
+	s.equal("only an operator raises the quota", []int64{s.follow(false).Units, s.available()}, []int64{2, 9})
 	s.wantClean()
 
+	s.settings.Stock.Follow = config.FollowDown
 	s.sql(`UPDATE shop.stock SET total = 3`)
 	s.followDown()
+	s.equal("after a repair", s.available(), int64(0))
 	s.sql(`UPDATE shop.stock SET total = 20`)
-	s.approve(ledger.Permission{Raise: true})
-	s.equal("what was followed up is granted too", s.available(), int64(9))
+	s.want(s.twice(), "", 9)
 
 	s.sql(`DELETE FROM shop.stock`)
-	s.equal("no row", findings(s.repair()), []string{"warning offers_too_few"})
+	s.equal("no row", findings(s.repair()), []string{"warning offers_too_many"})
 	s.sql(`DROP VIEW seckill.stock_evidence`)
 	s.wantClean()
 }
@@ -76,4 +72,12 @@ func TestAWithdrawalDoesNotLowerTheShopTwice(t *testing.T) {
 	s.equal("the shop's total", s.shopTotals(), "7")
 	s.equal("available", s.available(), int64(7))
 	s.wantClean()
+}
+
+// configuredRepair is the daemon's quick reconciliation with the sale's settings.
+func (s *sale) configuredRepair() *reconcile.Report {
+	s.t.Helper()
+	o := reconcilerun.Options(s.settings, reservation.Selection{}, false)
+	o.Settle, o.Repair = 0, reconcilerun.RepairOptions(s.settings, s.keeper(), "test", 0, func(int) bool { return true })
+	return s.compare(o)
 }

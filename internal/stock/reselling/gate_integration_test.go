@@ -5,7 +5,7 @@ package reselling_test
 import (
 	"testing"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/stock/reselling"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -16,9 +16,9 @@ func TestNoUnitIsAddedToAStockThatSomebodyHasRaised(t *testing.T) {
 	s.buy(s.bucket(1), "joe")
 	s.cancel(buyers[0], "joe")
 	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "initial", 4, "available", 1) // the shop's own job
-	s.want(s.twice(), "returned=1 bucket_short=1", 1)
+	s.equal("waiting", s.twice().Count(reselling.ReasonShort), 2)
 	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "initial", 3, "available", 0)
-	s.want(s.twice(), "returned=1", 1)
+	s.want(s.twice(), "returned=2", 1)
 	s.wantClean()
 }
 
@@ -46,9 +46,9 @@ func TestAHeldBucketDoesNotStopOtherStockCorrections(t *testing.T) {
 	s := newSelling(t, 1, 2)
 	s.buy(s.bucket(1), "joe")
 	s.hold(0, true)
-	s.refund("joe")
-	s.want(s.twice(), "returned=1", 1)
-	s.equal("available", s.availableIn(s.bucket(1)), []int64{1})
+	s.sql(`UPDATE shop.stock SET sold = sold + 1`)
+	s.want(s.twice(), "", 1)
+	s.equal("available", s.availableIn(s.bucket(1)), []int64{0})
 }
 
 // correctAsRelease030 books as release 0.3.0 did. Its column withheld says what is due, whatever its rows have moved.
@@ -83,14 +83,8 @@ func TestASaleGoesOnAfterTheUpgrade(t *testing.T) {
 		s.want(s.twice(), "", 3)
 		s.wantClean()
 
-		s.sql(`UPDATE shop.stock SET total = 10`)
-		s.want(s.twice(), "", 3)
-		s.equal("followed units take a person", kindsAndCauses(s.repair()), []string{"offers_too_few followed_units_free"})
-		s.approve(ledger.Permission{Raise: true})
-		s.equal("available", s.available(), int64(7))
-		stock, err := s.postgres.ShopStock(t.Context(), s.scope.VersionID())
-		s.must(err)
-		s.equal("what the shop's total should be", stock.Registered, int64(10))
+		s.sql(`UPDATE shop.stock SET total = 20`)
+		s.want(s.twice(), "", 7) // followed units are withheld ones
 		s.wantClean()
 	})
 	t.Run("more put back than withheld", func(t *testing.T) {

@@ -7,10 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stock/allocator"
+	"github.com/seckill/reconciler/internal/stock/reselling"
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -36,15 +35,17 @@ func (s *sale) hold(bucket int64, held bool) {
 	s.sql(`UPDATE seckill.scope SET (held_at, held_by, held_reason) = (SELECT now(), 'x', 'x' WHERE $2) WHERE bucket_id = $1`, bucket, held)
 }
 
-func TestOnlyWhatWasWithheldIsPutBack(t *testing.T) {
+func TestOnlyWhatWasWithheldIsRestored(t *testing.T) {
 	s := newSelling(t, 4)
+	s.settings.Returns.Enabled = false
+	s.cancel(s.sell(2)...)
+	s.sql(`UPDATE shop.stock SET total = 1`)
+	s.want(s.twice(), "", 1)
+
 	s.sql(`UPDATE shop.stock SET total = 1000`)
-	s.refund(s.sell(4)[:2]...)
-	s.want(s.twice(), "returned=2", 2)
-	s.sql(`UPDATE shop.stock SET sold = sold - 2`)
-	s.want(s.twice(), "", 2) // it books the difference
-	s.want(s.twice(), "", 2) // and only now could it put units back
-	s.equal("supplies", s.adjustments(), "")
+	s.want(s.twice(), "", 2)
+	s.want(s.twice(), "", 2)
+	s.equal("the journal", s.adjustments(), "withheld -1, withheld 1")
 }
 
 func TestAnOrderOfUnknownStatusChangesNoStock(t *testing.T) {
@@ -52,16 +53,15 @@ func TestAnOrderOfUnknownStatusChangesNoStock(t *testing.T) {
 	buyers := s.sell(4)
 	s.view("activity_version", "CASE WHEN order_id <> 'buyer0' THEN status <> 'CANCELLED' END")
 	s.cancel(buyers[1])
-	s.want(s.twice(), "returned=1", 3)
+	s.want(s.twice(), "unknown_order_status=1", 2)
 	s.equal("what a quick comparison asks", kindsAndCauses(s.repair()), []string{"unknown_order_status unknown_order_status"})
 	withoutReselling, err := s.reconciler().Run(t.Context(), reconcile.Options{})
 	s.must(err)
 	s.equal("a quick comparison with returns off", withoutReselling.Verdict, reconcile.VerdictConsistent)
 
-	s.refund(buyers[2])
-	s.want(s.twice(), "unknown_order_status=1", 3)
 	s.sql(`UPDATE shop.stock SET total = 4`)
-	_, err = s.keeper().FollowDown(t.Context(), s.scope.VersionID())
+	s.want(s.twice(), "unknown_order_status=1", 2)
+	_, err = s.keeper().Plan(t.Context(), s.scope.VersionID())
 	s.equal("following is refused", allocator.Refused(err), true)
 	s.equal("supplies and tasks", []any{s.adjustments(), len(s.tasks())}, []any{"", 0})
 
@@ -91,53 +91,71 @@ func TestALowerTotalTakesTheUnitsOfCancelledOrdersFirst(t *testing.T) {
 	for name, c := range map[string]struct {
 		sold                    int
 		total, available, after int64 // after the total is 10 again
-		tooMany                 []string
+		pass, journal           string
 	}{
-		"one of them":    {sold: 10, total: 9, available: 1, after: 2},
-		"both":           {sold: 10, total: 8, available: 0, after: 2},
-		"three units on": {sold: 4, total: 5, available: 6, after: 8, tooMany: []string{"offers_too_many shop_has_fewer"}},
+		"one of them":    {sold: 10, total: 9, available: 1, after: 2, pass: "returned=1 shop_has_fewer=1"},
+		"both":           {sold: 10, total: 8, available: 0, after: 2, pass: "shop_has_fewer=2"},
+		"three units on": {sold: 4, total: 5, available: 3, after: 8, pass: "shop_has_fewer=2", journal: "withheld -3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSelling(t, 10)
-			s.settings.Stock.Follow = config.FollowDown
 			s.cancel(s.sell(c.sold)[:2]...)
 			s.sql(`UPDATE shop.stock SET total = $1`, c.total)
-			s.equal("the tasks before the returns", kindsAndCauses(s.repair()), c.tooMany)
+			s.equal("the tasks before the pass", kindsAndCauses(s.repair()), []string(nil))
 
-			s.want(s.twice(), "returned=2", c.available)
-			s.want(s.twice(), "", c.available)
-			s.equal("the tasks after them", kindsAndCauses(s.repair()), c.tooMany)
+			s.want(s.twice(), c.pass, c.available)
+			s.equal("the journal", s.adjustments(), c.journal)
+			s.equal("the tasks after it", append(kindsAndCauses(s.repair()), s.openTasks()), []string{""})
 
 			s.sql(`UPDATE shop.stock SET total = 10`)
-			s.want(s.twice(), "", c.after)
+			s.must(s.twice().Err)
+			s.equal("available after a delivery", s.available(), c.after)
 			s.wantClean()
 		})
 	}
 }
 
-func TestNoUnitIsAddedToABucketThatIsShort(t *testing.T) {
-	s := newSelling(t, 3, 1)
+func TestNothingMovesWhileABucketIsShort(t *testing.T) {
+	s := newSelling(t, 4, 1)
 	buyers := s.sell(3)
 	s.buy(s.bucket(1), "joe")
-	s.refund(buyers[2])
-	s.want(s.twice(), "returned=1", 0)
+	s.sql(`UPDATE shop.stock SET sold = sold + 1`)
+	s.want(s.twice(), "", 0)
+
+	s.sql(`UPDATE shop.stock SET sold = sold - 1`)
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "available", 1, "reserved", 2) // the shop's own job
+	s.want(s.twice(), "", 1)
+	s.equal("supplies", s.adjustments(), "withheld -1")
 
 	s.cancel(buyers[0], "joe")
-	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "available", 1, "reserved", 1) // the shop's own job
-	s.sql(`UPDATE shop.stock SET sold = sold - 1`)                                          // and the refunded unit is back
-	s.want(s.twice(), "returned=1 bucket_short=1", 1)
-	s.equal("supplies", s.adjustments(), "withheld -1")
+	s.equal("waiting", s.twice().Count(reselling.ReasonShort), 2)
 	s.sql(`DROP VIEW seckill.stock_evidence`)
-	s.want(s.twice(), "bucket_short=1", 1)
+	s.equal("waiting without a stock view", s.twice().Count(reselling.ReasonShort), 2)
+	s.equal("available", s.availableIn(s.scope, s.bucket(1)), []int64{1, 0})
 }
 
-// A view that called every order cancelled is mended between two reads of a pass.
+func TestAShortBucketServesNoOrderAfterTheEnd(t *testing.T) {
+	s := resold(t)
+	s.cancel("bob", "eve")
+	s.pay("ann")
+	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '2 days', ends_at = now() - interval '1 second'`)
+	s.sweep()
+
+	s.do("hset", reservation.DefaultKeyspace.Stock(s.scope), "initial", 3, "reserved", 3)
+	s.want(s.twice(), "bucket_short=2", 0)
+}
+
+// A view that called every order cancelled is mended between two reads of a pass. Ann's id comes before bob's.
 func TestOrdersAndCounterAreOfOneSnapshot(t *testing.T) {
-	s := newSale(t, "ann")
+	s := newSale(t, "ann", "bob")
+	s.settings.Returns.Grace = 0
 	s.view("activity_version", "false")
-	s.want(s.twice(), "sold_above_orders=1", 0)
-	s.beforeBooks = sync.OnceFunc(func() { s.view("activity_version", "true") })
-	s.want(s.sweep(), "", 0)
+	s.cancel("bob")
+	s.want(s.look(), "due=1 shop_has_fewer=1", 0)
+
+	s.beforeBooks = sync.OnceFunc(func() { s.view("activity_version", "status <> 'CANCELLED'") })
+	s.want(s.sweep(), "returned=1", 1)
+	s.equal("ann", s.status(s.scope, "ann"), "ORDER_CREATED")
 }
 
 func TestAClosedBucketOffersNothing(t *testing.T) {
@@ -226,7 +244,7 @@ func TestNoBuyerOvertakesAWaitingOrder(t *testing.T) {
 		r := transfer.SupplyRequest{Key: s.scope.VersionID(), Units: units, ID: fmt.Sprint("delivery", bucket), Actor: "alice"}
 		s.must(operator.BeginAdjustment(t.Context(), r, []transfer.Transfer{{
 			ID: transfer.NewID(), Key: r.Key, Donor: transfer.Shop, Receiver: int64(bucket), Amount: units, Booked: units, State: transfer.Out, RequestID: r.ID,
-		}}, pgstore.Backing{}))
+		}}))
 	}
 	k = k.Through(watched{s.redis, func() {
 		for bucket := range int64(2) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -38,50 +39,11 @@ func (s *sweep) serveLatePayments(ctx context.Context, versions []*version) erro
 		return err
 	}
 	suspects = append(suspects, missed...)
-	s.markDebtors(versions, suspects)
 	if err := s.keeper.Note(ctx, s.withoutAbandoned(ctx, suspects)); err != nil {
 		return err // the next pass finds them again
 	}
 	s.cancelledLines = now
 	return s.keeper.Serve(ctx, idsOfVersions(versions))
-}
-
-// markDebtors marks the successors of rolled versions that have a late payment. It also marks those that the last pass
-// did not watch, since a payment may have come before they opened.
-func (s *sweep) markDebtors(versions []*version, paid []reservation.Ref) {
-	paidIn := map[reservation.VersionID]bool{}
-	for _, ref := range paid {
-		paidIn[ref.Scope.VersionID()] = true
-	}
-	var afterRoll, afterPayment bool
-	for i, v := range versions { // sorted
-		if i > 0 && (v.ActivityID != versions[i-1].ActivityID || v.SKUID != versions[i-1].SKUID) {
-			afterRoll, afterPayment = false, false
-		}
-		v.mayOwe = afterPayment || afterRoll && s.cancelledLines[v.VersionID] == nil
-		afterRoll = afterRoll || v.rolled
-		afterPayment = afterPayment || v.rolled && paidIn[v.VersionID]
-	}
-}
-
-// repayDebts withdraws the units that rolled versions lack. What it cannot do now is left to reconciliation.
-func (s *sweep) repayDebts(ctx context.Context, versions []*version) {
-	for _, v := range versions {
-		if !v.mayOwe || v.ended || !s.act {
-			continue
-		}
-		v.mayOwe = false
-		plan, err := s.keeper.PlanRepayment(ctx, v.VersionID, 0)
-		if s.fail(unlessRefused(err)); plan.Repaid() == 0 {
-			continue
-		}
-		may, err := s.mayChangeStock(ctx, v)
-		if s.fail(err); may {
-			done := s.timeWriting()
-			s.fail(unlessRefused(s.keeper.CorrectAutomatically(ctx, plan)))
-			done()
-		}
-	}
 }
 
 // paidUnwatched covers the versions that the last pass did not watch, as after a restart. It lists their orders whose
@@ -125,7 +87,7 @@ const watchedAfterEnd = time.Hour
 
 // watchedScopes omits ended and closed sales, except those in which an order waits for a unit or may soon do so.
 func (s *sweep) watchedScopes(ctx context.Context) (_ []pgstore.RegisteredScope, err error) {
-	if s.act {
+	if s.act && s.resells {
 		if s.awaited, err = s.postgres.VersionsWithWaitingOrders(ctx); err != nil {
 			return nil, err
 		}
@@ -135,7 +97,7 @@ func (s *sweep) watchedScopes(ctx context.Context) (_ []pgstore.RegisteredScope,
 		filter.EndsAfter = s.began.Add(-watchedAfterEnd) // most of a shop's scopes ended earlier
 	}
 	registered, err := s.postgres.Registry.Scopes(ctx, filter)
-	if !s.act {
+	if !s.act || !s.resells {
 		return slices.DeleteFunc(registered, s.hasEnded), err
 	}
 	return slices.DeleteFunc(registered, func(r pgstore.RegisteredScope) bool {
@@ -158,29 +120,40 @@ func (s *sweep) onlyForOrders(v *version, scope reservation.Scope) bool {
 	return v.ended || s.closed[scope]
 }
 
-// dropUnneeded removes the due units that neither a buyer nor a waiting order can take.
-func (s *sweep) dropUnneeded(ctx context.Context, v *version, due map[reservation.Scope][]reservation.Member) error {
-	var spare []reservation.Member
-	for _, scope := range v.scopes {
-		if !s.onlyForOrders(v, scope) {
-			continue
-		}
+// neededByOrders separates the spare units that waiting orders can take from the others.
+func (s *sweep) neededByOrders(ctx context.Context, v *version, r *allocator.Reading, spare []reservation.Member) (needed, others []reservation.Member, _ error) {
+	if !slices.Contains(s.awaited, v.VersionID) {
+		return nil, spare, nil
+	}
+
+	var movable []reservation.Member
+	for scope, members := range byScope(spare) {
 		// A unit that cannot move must not be chosen over one that can.
 		reason, detail, err := s.halt(ctx, scope)
 		s.fail(err)
+
 		if reason != "" {
-			s.wait(reason, detail, due[scope]...)
+			s.wait(reason, detail, members...)
 		} else {
-			spare = append(spare, due[scope]...)
+			movable = append(movable, members...)
 		}
-		delete(due, scope)
 	}
-	if len(spare) == 0 {
-		return nil
+
+	places, err := s.keeper.NeededByOrders(ctx, v.VersionID, returnsOf(movable), r.Shortfall())
+	for i, m := range movable {
+		if slices.Contains(places, i) {
+			needed = append(needed, m)
+		} else {
+			others = append(others, m)
+		}
 	}
-	places, err := s.keeper.NeededByOrders(ctx, v.VersionID, returnsOf(spare), v.excess)
-	for _, i := range places {
-		due[spare[i].Scope] = append(due[spare[i].Scope], spare[i])
+	return needed, others, err
+}
+
+func byScope(members []reservation.Member) map[reservation.Scope][]reservation.Member {
+	groups := map[reservation.Scope][]reservation.Member{}
+	for _, m := range members {
+		groups[m.Scope] = append(groups[m.Scope], m)
 	}
-	return err
+	return groups
 }

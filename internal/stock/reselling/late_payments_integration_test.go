@@ -5,6 +5,7 @@ package reselling_test
 import (
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/internal/stock/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -188,4 +189,42 @@ func TestACancellationDuringAHandOverLeavesNoUnitAvailable(t *testing.T) {
 			s.wantClean()
 		})
 	}
+}
+
+func TestUndecidedReservationsCoverAWaitingOrder(t *testing.T) {
+	for name, c := range map[string]struct {
+		closed  bool
+		uncover func(*sale)
+	}{
+		"it becomes an order": {uncover: func(s *sale) {
+			s.sql(`INSERT INTO shop.orders VALUES ('joe', 'joe', 'joe', $1, $2, $3, 0, 'joe')`, s.scope.ActivityID, s.scope.SKUID, s.scope.Version)
+		}},
+		"it is overdue in a closed sale": {closed: true, uncover: func(s *sale) { s.settings.Fencer.EscalateAfter = -time.Hour }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSale(t, "ann", "bob")
+			s.cancel("ann")
+			s.want(s.twice(), "returned=1", 1)
+			s.queue(s.scope, "joe")
+			if c.closed {
+				s.close(s.scope)
+			}
+			s.pay("ann")
+			s.sweep()
+			s.sql(`UPDATE seckill.order_without_unit SET noted_at = noted_at - $1::interval`, pgstore.UnitPatience)
+			s.equal("covered and uncovered orders", s.longWaits(), []int{1, 0})
+			s.wantQuiet(s.routineRepair())
+			c.uncover(s)
+			s.equal("covered and uncovered orders", s.longWaits(), []int{0, 1})
+			s.equal("the verdict", s.routineRepair().Verdict, reconcile.VerdictDrift)
+		})
+	}
+}
+
+// longWaits counts the covered and the uncovered orders that have long waited for a unit.
+func (s *sale) longWaits() []int {
+	s.t.Helper()
+	covered, uncovered, err := s.keeper().LongWaits(s.t.Context())
+	s.must(err)
+	return []int{len(covered), len(uncovered)}
 }

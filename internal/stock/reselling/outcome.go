@@ -10,20 +10,18 @@ import (
 // Reason says why a cancelled order still holds its unit.
 type Reason string
 
-// The reasons. Those about the shop's counter are also the causes of the task returns_waiting.
+// The reasons. Those that open a task are also its cause.
 const (
 	ReasonDue           Reason = "due" // nothing forbids the return, but this pass only looks
 	ReasonGrace         Reason = "grace"
 	ReasonStatusLags    Reason = "status_lags"
 	ReasonUnclear       Reason = "unclear_order"
 	ReasonNoVersion     Reason = "no_version"
-	ReasonSoldBelow     Reason = "sold_below_orders"
-	ReasonSoldAbove     Reason = "sold_above_orders"
-	ReasonShopHasFewer  Reason = "shop_has_fewer" // instead of those two, if the sale has no counter of its own
+	ReasonSoldAbove     Reason = "sold_above_orders" // the counter has not followed the cancellations
+	ReasonShopHasFewer  Reason = "shop_has_fewer"    // the target has no room for it
 	ReasonNoStockRow    Reason = "no_stock_row"
 	ReasonUnknownStatus Reason = reservation.CauseUnknownOrderStatus
 	ReasonUnreadable    Reason = "bucket_unreadable"
-	ReasonOffersTooMany Reason = "offers_too_many"
 	ReasonShort         Reason = "bucket_short"
 	ReasonWithdrawal    Reason = "withdrawal_waits"
 	ReasonHeld          Reason = "scope_held"

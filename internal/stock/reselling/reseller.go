@@ -1,12 +1,13 @@
-// Package reselling puts the units of cancelled orders on sale again (docs/operate/stock.md).
+// Package reselling applies the stock rule of package ledger to the versions on sale. It withholds the units that the shop lacks,
+// restores them, and with returns.enabled puts the units of cancelled orders on sale again (docs/operate/stock.md).
 //
-// A sweep first corrects the stock in Redis for late payments (late_payments.go), for units that the shop's table lacks
-// (differences.go), and for cancellations after a roll (leftovers.go). Then it returns units in four steps:
+// A sweep first serves late payments (late_payments.go). Then it takes these steps for each version:
 //
-//  1. Find the cancelled orders whose reservations still hold a unit (find.go).
-//  2. Check each order, and wait until it has been cancelled for returns.grace (decide.go).
-//  3. Count the version, and check that the shop has the units back (gate.go), or has written them off (write_offs.go).
-//  4. Obey the halts and returns.max_return, write the audit entry, and run return.lua (return_units.go).
+//  1. Find the cancelled orders whose reservations still hold a unit (find.go), and any other sign of a gap (follow.go).
+//  2. Check each order, and count the version (decide.go).
+//  3. Wait until the gap and the cancellations have lasted for returns.grace, and give out the room (gate.go).
+//  4. Obey the halts and the reselling limit (waiver.go), write the audit entry, and run return.lua (return_units.go).
+//  5. Withhold or restore units (follow.go).
 //
 // PostgreSQL says what should be, and the hash says what is. Nothing records that a unit was returned, because a
 // failover of Redis would make that record wrong. Every pass compares the two again.
@@ -21,7 +22,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/required"
-	"github.com/seckill/reconciler/internal/rules/condition"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -43,16 +44,13 @@ type Reseller struct {
 	observe worker.Observing
 
 	// These are the memory from one sweep to the next.
-	cancelledSince map[hashVersion]time.Time                // when each order's grace began
-	mismatched     condition.Tracker[reservation.VersionID] // since when a stock row has blocked the returns
-	checkedAll     bool                                     // a whole sweep has succeeded, so mismatched is complete
-	caughtUpAt     map[reservation.VersionID]time.Time      // see [sweep.mayCatchUp]
+	cancelledSince map[hashVersion]time.Time // when each order's grace began
 	settled        map[reservation.Scope]settledOrders
 	cancelledLines map[reservation.VersionID]map[reservation.Ref]int // a line that disappears may be a late payment
-	agreed         map[reservation.VersionID]agreement
+	reviews        map[reservation.VersionID]review
 	tallies        map[reservation.VersionID]tallyMemory
-	totals         map[reservation.VersionID]totalWatch
-	standing       map[reservation.VersionID]standing // differences, and leftovers of rolled versions, that await the grace
+	gaps           map[reservation.VersionID]ledger.Gaps // of the versions that have a move to make
+	suspectSince   map[reservation.VersionID]time.Time   // see [sweep.holdSuspect]
 
 	restUntil time.Time
 	last      Outcome // repeated while resting
@@ -95,7 +93,7 @@ type hashVersion struct {
 
 // Look finds the cancelled orders that hold a unit, and what each waits for. It changes nothing and ignores the grace.
 func (r *Reseller) Look(ctx context.Context, in reservation.Selection) Outcome {
-	s := &sweep{Reseller: r.For("", nil, nil), policy: r.settings().Returns}
+	s := &sweep{Reseller: r.For("", nil, nil), policy: r.settings().Returns, resells: true}
 	s.in = in
 	s.policy.Grace = 0
 	s.run(ctx)
@@ -117,7 +115,7 @@ func (r *Reseller) passUnlessResting(ctx context.Context) Outcome {
 	// If the grace is a multiple of the interval, a pass starts just before it ends. A short wait saves a whole interval.
 	r.awaitGrace(ctx, r.settings().Returns.Every/5)
 	began := time.Now()
-	s := r.sweep(ctx, nil)
+	s := r.sweep(ctx, &sweep{})
 	searched := time.Since(began) - s.writing
 
 	// Other SKUs wait for an isolated one, so it also rests for slow reads that fail or return no unit.
@@ -160,25 +158,24 @@ func (r *Reseller) twice(ctx context.Context, only map[reservation.Ref]bool) Out
 	}
 
 	r.settled = nil
-	r.agreed = nil
-	r.caughtUpAt = nil
+	r.reviews = nil
 	r.restUntil = time.Time{}
 
 	var out Outcome
-	sweep := func() {
+	sweepAgain := func() {
 		earlier := out.Returned
-		out = r.sweep(ctx, only).out
+		out = r.sweep(ctx, &sweep{only: only, byHand: true}).out
 		out.Returned = append(out.Returned, earlier...)
 	}
 
-	sweep()
+	sweepAgain()
 	if out.Count(ReasonStatusLags) > 0 { // the first sweep has updated those statuses
-		sweep()
+		sweepAgain()
 	}
 
-	if out.Count(ReasonGrace) > 0 || len(r.standing) > 0 {
+	if out.Count(ReasonGrace) > 0 || len(r.gaps) > 0 {
 		r.awaitGrace(ctx, r.settings().Returns.Grace)
-		sweep()
+		sweepAgain()
 	}
 
 	return out
@@ -217,8 +214,10 @@ func (r *Reseller) ReturnUnits(ctx context.Context, refs []reservation.Ref) (kep
 // awaitGrace waits for the graces that end within limit.
 func (r *Reseller) awaitGrace(ctx context.Context, limit time.Duration) {
 	starts := slices.Collect(maps.Values(r.cancelledSince))
-	for _, st := range r.standing {
-		starts = append(starts, st.since)
+	for _, gaps := range r.gaps {
+		for _, count := range gaps {
+			starts = append(starts, count.At)
+		}
 	}
 
 	grace := r.settings().Returns.Grace
@@ -235,15 +234,21 @@ func (r *Reseller) awaitGrace(ctx context.Context, limit time.Duration) {
 	}
 }
 
-func (r *Reseller) sweep(ctx context.Context, only map[reservation.Ref]bool) *sweep {
-	s := &sweep{Reseller: r, policy: r.settings().Returns, act: !r.observe.Now(ctx), only: only, whole: only == nil}
-	s.keeper = r.allocator.As(r.actor).Through(r.redis, r.effects).WithReselling() // an operator can ask for returns while the job is off
+// sweep runs s, of which only the fields only and byHand are set.
+func (r *Reseller) sweep(ctx context.Context, s *sweep) *sweep {
+	s.Reseller = r
+	s.policy = r.settings().Returns
+	s.act = !r.observe.Now(ctx)
+	s.whole = s.only == nil
+	s.keeper = r.allocator.As(r.actor).Through(r.redis, r.effects)
+	s.resells = s.policy.Enabled || s.only != nil // an operator can ask for returns while reselling is off
 	s.run(ctx)
 
 	// An order that this sweep did not see cancelled, for whatever reason, starts its grace again.
 	r.cancelledSince = s.stillCancelled
 	r.settled = s.stillSettled
-	r.standing = s.stillStanding
+	r.gaps = s.stillGaps
+	r.suspectSince = s.stillSuspect
 
 	if s.evaluation != nil {
 		s.fail(s.updateTasks(ctx))

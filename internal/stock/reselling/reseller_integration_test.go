@@ -174,8 +174,8 @@ func TestReconciliationReturnsOnlyWhatWasApproved(t *testing.T) {
 		return states
 	}
 	s.equal("the plan", repairs(false), []reconcile.RepairState{"planned", "none"})
-	s.sql(`UPDATE shop.stock SET sold = 1`)
-	s.equal("with a wrong counter", repairs(true), []reconcile.RepairState{"none", "none"})
+	s.sql(`UPDATE shop.stock SET sold = 2`)
+	s.equal("without a restock", repairs(true), []reconcile.RepairState{"none", "none"})
 	s.sql(`UPDATE shop.stock SET sold = 0`)
 	s.equal("the repairs", repairs(true), []reconcile.RepairState{"done", "none"})
 	s.want(s.look(), "due=1", 1)

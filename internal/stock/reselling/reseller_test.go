@@ -24,27 +24,20 @@ func TestALatePaymentTakesAUnitAgain(t *testing.T) {
 	s.equal("deficits", s.repair().Deficits(), []string{"bob"})
 }
 
-func TestTheShopMustHaveAllItsStockBack(t *testing.T) {
+func TestOnlyRestockedUnitsAreReturned(t *testing.T) {
 	s := newSale(t, "ann", "bob", "eve")
 	s.cancel("ann", "bob")
 	s.sql(`UPDATE shop.stock SET sold = 2`) // only one of the two gave its stock back
-	s.want(s.twice(), "sold_above_orders=2", 0)
-	s.equal("tasks at first", len(s.tasks()), 0)
-	s.job.Age(s.settings.Fencer.EscalateAfter)
-	s.sweep()
-	task := s.tasks()[0]
-	s.equal("the task", []string{task.Kind, task.Cause, task.Sample[0]}, []string{"returns_waiting", "sold_above_orders", "sold 2, active orders 1, difference +1"})
-	s.reseller().Sweep(t.Context())
-	s.equal("tasks after a restart", len(s.tasks()), 1)
+	s.want(s.twice(), "returned=1 shop_has_fewer=1", 1)
 
-	s.sql(`UPDATE shop.stock SET sold = 0`)
-	s.want(s.twice(), "sold_below_orders=2", 0)
+	s.sql(`UPDATE shop.stock SET sold = 0`) // a counter below the orders is not believed
+	s.want(s.twice(), "returned=1", 2)
 	s.sql(`UPDATE shop.stock SET sold = 1`)
-	s.want(s.twice(), "returned=2", 2)
-	s.equal("tasks at last", len(s.tasks()), 0)
 
 	s.view("activity_version", "false") // a broken view calls every order cancelled
-	s.want(s.twice(), "sold_above_orders=1", 2)
+	s.want(s.twice(), "shop_has_fewer=1", 2)
+	s.equal("the tasks", s.openTasks(), "")
+
 	s.sql(`DROP VIEW seckill.stock_evidence`) // without the view, the shop is trusted
 	s.want(s.twice(), "returned=1", 3)
 }

@@ -9,19 +9,32 @@ import (
 
 	"github.com/seckill/reconciler/compensator"
 	"github.com/seckill/reconciler/internal/pgauthority"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
+	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// returnUnits returns the due units of one scope, as far as halts and max_return allow.
-func (s *sweep) returnUnits(ctx context.Context, v *version, scope reservation.Scope, due []reservation.Member) error {
+// applier runs return.lua, and decides who may get the units.
+type applier func(context.Context, [][]reservation.Effect) [][]reservation.Applied
+
+func (s *sweep) returnAll(ctx context.Context, v *version, r *allocator.Reading, due []reservation.Member, apply applier) {
+	groups := byScope(due)
+	for _, scope := range v.scopes {
+		s.fail(s.returnUnits(ctx, v, r, groups[scope], apply))
+	}
+}
+
+// returnUnits returns the due units of one scope, as far as halts and the reselling limit allow.
+func (s *sweep) returnUnits(ctx context.Context, v *version, r *allocator.Reading, due []reservation.Member, apply applier) error {
 	size := pageSize
 	if !s.act {
 		size = len(due) // looking uses no budget, so all must be weighed against it at once
 	}
 	for len(due) > 0 {
+		scope := due[0].Scope
 		reason, detail, err := s.halt(ctx, scope)
 		if err != nil {
 			return err
@@ -32,17 +45,14 @@ func (s *sweep) returnUnits(ctx context.Context, v *version, scope reservation.S
 		}
 		page := due[:min(size, len(due))]
 		due = due[len(page):]
-		if page, err = s.withinBudget(ctx, v, scope, s.withoutRefused(ctx, page)); err != nil {
+		if page, err = s.withinBudget(ctx, v, r.Version, scope, s.withoutRefused(ctx, page)); err != nil {
 			return err
 		}
 		if !s.act {
 			s.wait(ReasonDue, "", page...)
 			continue
 		}
-		if page, err = s.writeOff(ctx, v, scope, page); err != nil {
-			return err
-		}
-		if err := s.runScripts(ctx, v, scope, page); err != nil {
+		if err := s.runScripts(ctx, scope, page, apply); err != nil {
 			return err
 		}
 	}
@@ -111,16 +121,12 @@ func (s *sweep) withoutRefused(ctx context.Context, members []reservation.Member
 }
 
 // runScripts writes the audit entry, runs return.lua and tells the gateways.
-func (s *sweep) runScripts(ctx context.Context, v *version, scope reservation.Scope, members []reservation.Member) error {
+func (s *sweep) runScripts(ctx context.Context, scope reservation.Scope, members []reservation.Member, apply applier) error {
 	if len(members) == 0 {
 		return nil
 	}
 	if err := s.postgres.NoteReselling(ctx, scope, idsOf(members), s.actor); err != nil {
 		return err
-	}
-	apply := s.keeper.Apply
-	if s.onlyForOrders(v, scope) {
-		apply = s.keeper.ApplyForOrders
 	}
 	var failure error
 	var skipped []string
@@ -162,11 +168,18 @@ func returnsOf(members []reservation.Member) [][]reservation.Effect {
 	return chains
 }
 
-// withinBudget returns the members that max_return allows. If there are more, it opens the task that halts the scope.
-func (s *sweep) withinBudget(ctx context.Context, v *version, scope reservation.Scope, members []reservation.Member) ([]reservation.Member, error) {
+// withinBudget returns the members that the reselling limit allows. If there are more, it opens the task that halts the scope.
+func (s *sweep) withinBudget(
+	ctx context.Context, v *version, facts ledger.Version, scope reservation.Scope, members []reservation.Member,
+) ([]reservation.Member, error) {
+	if len(members) == 0 {
+		return nil, nil
+	}
+
 	limit := compensator.MaxRelease(s.policy.MaxReturn)
 	use, err := s.postgres.ReturnUse(ctx, scope, limit.Window, idsOf(members))
 	stock := s.redis.Snapshots(ctx, []reservation.Scope{scope})[0]
+
 	switch err = cmp.Or(err, stock.Err); {
 	case err != nil:
 		return nil, err
@@ -178,37 +191,38 @@ func (s *sweep) withinBudget(ctx context.Context, v *version, scope reservation.
 		return nil, nil
 	}
 
+	switch verdict, err := s.judgeScope(ctx, v, facts, scope, use); {
+	case err != nil:
+		return nil, err
+	case verdict == restocksMissing:
+		return nil, s.holdSuspect(ctx, v, facts, members)
+	case verdict == restocksProven && !s.policy.MaxReturn.Hard():
+		return members, nil
+	}
+
 	// A unit that was noted and is due again is still reserved.
-	left := limit.Allows(stock.Reserved, use.Noted-int64(len(use.Again))) - use.Noted
-	var allowed, beyond []reservation.Member
+	allowed, beyond := splitAtLimit(members, use.Again, limit.Allows(stock.Reserved, use.Noted-int64(len(use.Again)))-use.Noted)
+	if len(beyond) == 0 {
+		return allowed, nil
+	}
+	s.wait(ReasonMaxReturn, "", beyond...)
+	return allowed, s.haltReturns(ctx, ReasonMaxReturn, beyond)
+}
+
+// splitAtLimit allows so many members, and those that were counted already, before a crash or a failover.
+func splitAtLimit(members []reservation.Member, counted []string, left int64) (allowed, beyond []reservation.Member) {
 	for _, m := range members {
 		switch {
-		case slices.Contains(use.Again, m.ID): // counted already, before a crash or a failover
+		case slices.Contains(counted, m.ID):
 			allowed = append(allowed, m)
 		case left > 0:
-			left, allowed = left-1, append(allowed, m)
+			left--
+			allowed = append(allowed, m)
 		default:
 			beyond = append(beyond, m)
 		}
 	}
-	if len(beyond) == 0 {
-		return allowed, nil
-	}
-
-	// Without an answer the limit holds, so that an operator learns of a count that keeps failing.
-	waived, err := s.waivesLimit(ctx, v, scope)
-	s.fail(err)
-	if waived {
-		return members, nil
-	}
-
-	s.wait(ReasonMaxReturn, "", beyond...)
-	if !s.act {
-		return allowed, nil
-	}
-	return allowed, s.postgres.ReportTasks(ctx, []reservation.TaskReport{{
-		Kind: reservation.TaskReturnStorm, Scope: scope.Tag(), Cause: string(ReasonMaxReturn), Count: len(beyond), Sample: idsOf(beyond),
-	}})
+	return allowed, beyond
 }
 
 // beingCounted reports whether the scope was paused for a roll or a recount. Both need a stock that stands still,

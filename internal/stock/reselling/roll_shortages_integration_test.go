@@ -13,17 +13,15 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/report/figures"
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/sales"
 )
 
-// rollStep runs one step of a roll, and returns the units that it reports and its warnings.
-func (s *sale) rollStep(r sales.Roll) (left int64, warnings string) {
+// rollWith rolls the sale, and returns the units that the roll reports and its warnings.
+func (s *sale) rollWith(r sales.Roll) (left int64, warnings string) {
 	s.t.Helper()
 
 	r.ActivityID = s.scope.ActivityID
 	r.Retention = sales.DefaultRetention
-	r.OldCapped = true
 	r.Note = func(text string) { warnings += text + "\n" }
 
 	rolled, err := s.operator().Roll(s.t.Context(), r, "alice", "test")
@@ -41,14 +39,16 @@ func TestARollOffersOnlyWhatTheShopHasFree(t *testing.T) {
 	t.Parallel()
 
 	for view, columns := range map[string]string{"counter": counterColumns, "free": freeColumn} {
-		for _, when := range []string{"unnoticed", "with a task", "without reselling", "after a close", "between the steps"} {
+		for _, when := range []string{"unnoticed", "withheld", "with a task", "without reselling", "after a close", "between the steps"} {
 			t.Run(view+", "+when, func(t *testing.T) {
 				s := newWarehouse(t, 34, 34, columns)
-				s.settings.Stock.Follow = config.FollowDown
 				s.sell(4)
 				s.sql(`UPDATE shop.warehouse SET goods = 26`)
+				roll := sales.Roll{Buckets: 2, Reopen: []string{s.scope.SKUID}}
 
 				switch when {
+				case "withheld":
+					s.want(s.twice(), "", 22)
 				case "with a task":
 					s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count, sample) VALUES ('offers_too_many', $1, 'shop_has_fewer', 1, '{}')`, s.scope.Tag())
 				case "without reselling":
@@ -57,22 +57,20 @@ func TestARollOffersOnlyWhatTheShopHasFree(t *testing.T) {
 					s.close(s.scope)
 				case "between the steps":
 					s.sql(`UPDATE shop.warehouse SET goods = 34`)
+					s.rollWith(sales.Roll{Buckets: 2, Prepare: true})
+					s.sql(`UPDATE shop.warehouse SET goods = 26`)
+					roll = sales.Roll{}
 				}
 
-				s.rollStep(sales.Roll{Buckets: 2, Reopen: []string{s.scope.SKUID}})
-				s.equal("tasks", len(s.tasks()), 0)
-				s.sql(`UPDATE shop.warehouse SET goods = 26`)
-
-				left, warnings := s.rollStep(sales.Roll{})
+				left, warnings := s.rollWith(roll)
 				s.equal("reported, with "+warnings, left, int64(22))
-				s.equal(warnings, strings.Contains(warnings, "22 instead of 30"), true)
 				s.equal("on sale", s.availableIn(s.scope, s.bucket(1)), []int64{11, 11})
-				s.equal("the report", s.unitsInReport(), []figures.Count{26, 4, 22, 0})
+				s.equal("sold, left and unexplained in the report", s.unitsInReport()[1:], []figures.Count{4, 22, 0})
+				s.equal("tasks", len(s.tasks()), 0)
 				s.wantClean()
 
 				s.sql(`UPDATE shop.warehouse SET goods = 34`)
 				s.must(s.twice().Err)
-				s.approve(ledger.Permission{Raise: true})
 				s.equal("after a delivery", s.availableIn(s.scope, s.bucket(1)), []int64{15, 15})
 			})
 		}
@@ -81,66 +79,60 @@ func TestARollOffersOnlyWhatTheShopHasFree(t *testing.T) {
 
 func TestARollThatMayNotWithdrawOpensAndWarns(t *testing.T) {
 	s := newWarehouse(t, 30, 22, freeColumn)
-	s.settings.Stock.Follow = config.FollowDown
 	observing, err := s.operatorServices().Guarded(func(context.Context) error { return errors.New("hands off") })
 	s.must(err)
 
-	s.rollStep(sales.Roll{})
-	left, warnings := s.rollStep(sales.Roll{Guarded: observing.Sales})
+	left, warnings := s.rollWith(sales.Roll{Guarded: observing.Sales})
 
 	s.equal("reported, and on sale", []int64{left, s.available()}, []int64{30, 30})
 	s.equal(warnings, strings.Contains(warnings, "reconcile --repair"), true)
 }
 
-func TestARollLeavesTheWithdrawalToTheOperatorByDefault(t *testing.T) {
+func TestARollLeavesTheWithdrawalToTheOperatorIfFollowingIsOff(t *testing.T) {
 	t.Parallel()
 
 	for view, columns := range map[string]string{"counter": counterColumns, "free": freeColumn} {
 		t.Run(view, func(t *testing.T) {
 			s := newWarehouse(t, 30, 30, columns)
-			s.settings.Stock = config.Default().Stock
+			s.settings.Stock.Follow = config.FollowOff
 			s.sql(`UPDATE shop.warehouse SET goods = 22`)
 
-			s.rollStep(sales.Roll{})
-			left, warnings := s.rollStep(sales.Roll{})
+			left, warnings := s.rollWith(sales.Roll{})
 
 			s.equal("reported, and on sale", []int64{left, s.available()}, []int64{30, 30})
 			s.equal(warnings, strings.Contains(warnings, "8 more") && strings.Contains(warnings, "--follow"), true)
 
-			s.approve(ledger.Permission{Lower: true})
+			s.approve()
 			s.equal("after the advice", s.available(), int64(22))
 		})
 	}
 }
 
-func TestARollLeavesTimeToRestockBeforeALaterStart(t *testing.T) {
+func TestARestockBeforeALaterStartRestoresTheQuota(t *testing.T) {
 	s := newWarehouse(t, 30, 22, freeColumn)
-	s.settings.Stock.Follow = config.FollowDown
-	s.rollStep(sales.Roll{Starts: &sales.Instant{At: time.Now().Add(10 * time.Minute)}})
-	_, warnings := s.rollStep(sales.Roll{})
+	s.rollWith(sales.Roll{Starts: &sales.Instant{At: time.Now().Add(10 * time.Minute)}})
+	s.equal("on sale", s.available(), int64(22))
 
-	s.equal("on sale", s.available(), int64(30))
-	s.equal(warnings, strings.Contains(warnings, "8 more"), true)
+	s.sql(`UPDATE shop.warehouse SET goods = 30`)
+	s.want(s.twice(), "", 30)
 }
 
-// The old row has 22 units free. Step 3 is repeated as if it had crashed just before its end.
-func TestARollFollowsANewRowOnlyIfItsTotalIsRight(t *testing.T) {
+// The new quota is 30. The last step is repeated as if it had crashed just before its end.
+func TestARollFollowsTheNewRow(t *testing.T) {
 	t.Parallel()
 
-	for total, want := range map[int64]int64{22: 22, 15: 30, 0: 30} {
+	for _, total := range []int64{30, 22, 0} {
 		t.Run(strconv.FormatInt(total, 10), func(t *testing.T) {
 			s := newSelling(t, 34)
-			s.settings.Stock.Follow = config.FollowDown
 			s.sell(4)
-			s.sql(`DELETE FROM seckill.reference_version; UPDATE shop.stock SET total = 26`)
-			s.rollStep(sales.Roll{})
+			s.sql(`DELETE FROM seckill.reference_version`)
+			s.rollWith(sales.Roll{})
 			s.sql(`UPDATE shop.stock SET total = sold`)
 			s.sql(`INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) SELECT activity_id, sku_id, activity_version + 1, $1 FROM shop.stock`, total)
 
 			for range 2 {
-				left, warnings := s.rollStep(sales.Roll{})
-				s.equal("reported, and on sale", []int64{left, s.available()}, []int64{want, want})
-				s.equal(warnings, strings.Contains(warnings, "may be rejected"), want > total)
+				left, _ := s.rollWith(sales.Roll{})
+				s.equal("reported, and on sale", []int64{left, s.available()}, []int64{total, total})
 				s.sql(`UPDATE seckill.scope_allocation SET current_since = NULL WHERE moved_at IS NULL`)
 			}
 		})
@@ -148,22 +140,21 @@ func TestARollFollowsANewRowOnlyIfItsTotalIsRight(t *testing.T) {
 }
 
 // Two of four orders are cancelled after the roll, and then the shop writes units off.
-func TestTheReportOfARolledSaleHasTheShopsGoods(t *testing.T) {
+func TestTheReportOfARolledSaleCountsEachUnitOnce(t *testing.T) {
 	t.Parallel()
 
 	for _, goods := range []figures.Count{34, 33, 32, 26} {
 		t.Run(fmt.Sprint(goods), func(t *testing.T) {
 			s := newWarehouse(t, 34, 34, counterColumns)
 			buyers := s.sell(4)
-			s.roll()
 			next := s.roll()
 			s.cancel(buyers[:2]...)
 
 			s.scope = next
 			s.sql(`UPDATE shop.warehouse SET goods = $1`, int64(goods))
-			s.approve(ledger.Permission{Lower: true})
+			s.approve()
 
-			want := []figures.Count{goods, 2, min(goods-2, 30), 0}
+			want := []figures.Count{min(goods+2, 34), 2, min(goods-2, 30), 0} // the cancelled orders keep two units
 			s.equal("the report", s.unitsInReport(), want)
 
 			s.close(s.scope)

@@ -67,6 +67,7 @@ func newShop(t *testing.T) *sale {
 		keys: clients.Reading, redis: store, postgres: base.PostgresStore(), settings: config.Default(),
 	}
 	s.keys.AddHook(stacktest.AroundPipelines(s.around))
+	s.settings.Returns.Enabled = true
 	s.settings.Returns.Grace = time.Millisecond
 	s.job = s.reseller()
 
@@ -218,6 +219,7 @@ func (s *sale) reconciler() *reconcile.Reconciler {
 func (s *sale) compare(o reconcile.Options) *reconcile.Report {
 	s.t.Helper()
 	o.Returns = true
+	o.FollowsDown = s.settings.FollowsDown()
 	report, err := s.reconciler().Run(s.t.Context(), o)
 	s.must(err)
 	return report

@@ -4,13 +4,12 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
@@ -21,7 +20,6 @@ import (
 func newSelling(t *testing.T, units ...int64) *sale {
 	t.Helper()
 	s := newShop(t)
-	s.settings.Returns.Enabled = true
 	saletest.Open(t, s.url, s.db, s.redis.Writer(), s.scope, units...)
 	return s
 }
@@ -41,16 +39,12 @@ func (s *sale) sell(n int) (buyers []string) {
 // refund cancels orders without giving their stock back.
 func (s *sale) refund(names ...string) { s.t.Helper(); s.setStatus("CANCELLED", 0, names) }
 
-func (s *sale) keeper() *allocator.Keeper {
-	c := s.settings
-	c.Stock.Follow = config.FollowDown
-	return servicetest.With(s.t, s.redis, s.postgres, services.Fixed(c)).Allocator.As("test")
-}
+func (s *sale) keeper() *allocator.Keeper { return s.services().Allocator.As("test") }
 
 // approve does what an operator's approval does.
-func (s *sale) approve(may ledger.Permission) {
+func (s *sale) approve() {
 	s.t.Helper()
-	plan, err := s.keeper().Plan(s.t.Context(), s.scope.VersionID(), may)
+	plan, err := s.keeper().Plan(s.t.Context(), s.scope.VersionID())
 	s.must(err)
 	_, err = s.keeper().Correct(s.t.Context(), plan, "test")
 	s.must(err)
@@ -124,4 +118,34 @@ func findings(r *reconcile.Report) (found []string) {
 		}
 	}
 	return found
+}
+
+// openTasks lists the open tasks, such as "return_storm max_return".
+func (s *sale) openTasks() string {
+	return s.text(`SELECT string_agg(kind || ' ' || cause, ', ') FROM seckill.manual_task WHERE state = 'open'`)
+}
+
+// adjust is `scope supply` with --add, or below zero with --withdraw.
+func (s *sale) adjust(scope reservation.Scope, units int64) error {
+	request := transfer.SupplyRequest{Key: scope.VersionID(), Units: units, Actor: "alice", Reason: "test"}
+	_, err := s.operator().Adjustment(s.t.Context(), sales.Adjustment{SupplyRequest: request})
+
+	return err
+}
+
+func (s *sale) oversold() int {
+	s.t.Helper()
+	return s.compare(reconcile.Options{}).Summary[reconcile.CheckOversold]
+}
+
+// roll rolls the newest version, and returns the first bucket of its successor.
+func (s *sale) roll() reservation.Scope {
+	s.t.Helper()
+
+	next := s.scope
+	next.Version = saletest.Value[int64](s.t, s.db, `SELECT max(activity_version) + 1 FROM seckill.scope`)
+	_, err := s.operator().Roll(s.t.Context(), sales.Roll{ActivityID: next.ActivityID, To: next.Version, Retention: sales.DefaultRetention}, "alice", "test")
+	s.must(err)
+
+	return next
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/reconcile"
 )
 
 // newSharedRow has 100 units, all of them on sale. Its grace lasts for two calls of passAfter.
@@ -17,8 +18,6 @@ func newSharedRow(t *testing.T) *sale {
 
 	s := newWarehouse(t, 100, 100, freeColumn)
 	s.settings.Returns.Grace = time.Hour
-	s.settings.Fencer.EscalateAfter = 2 * time.Hour
-	s.settings.Stock.Follow = config.FollowDown
 
 	return s
 }
@@ -65,14 +64,14 @@ func TestRedisFollowsAShortageThatNeverStandsStill(t *testing.T) {
 					if hadItsGrace && excess < 0 {
 						t.Fatalf("pass %d: %d free units are not on sale", pass, -excess)
 					}
-					s.wantTasks()
+					s.equal("the tasks", s.openTasks(), "")
 				}
 
 				for range 4 {
 					s.passAfter(0)
 				}
 				s.equal("available at rest", s.available(), s.passAfter(0))
-				s.wantClean()
+				s.wantQuiet(s.compare(reconcile.Options{Deep: true}))
 			})
 		}
 	}
@@ -90,12 +89,12 @@ func TestOnlyTheLastingPartOfAShortageIsWithheld(t *testing.T) {
 		"a spike first":        {orders: []int{40, -28, 3}, journal: "withheld -12"},
 		"a spike between":      {orders: []int{12, 28, -25}, journal: "withheld -12"},
 		"a spike last":         {orders: []int{12, 3, 25}, journal: "withheld -12"},
-		"beyond the tolerance": {orders: []int{4, 1, 1, 1, 1, 1}, approval: true, journal: "withheld -4"},
+		"beyond the tolerance": {orders: []int{4, 1, 1, 1, 1, 1}, approval: true, journal: "withheld -4, withheld -1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSharedRow(t)
 			if c.approval {
-				s.settings.Stock = config.Default().Stock
+				s.settings.Stock.Follow = config.FollowOff
 			}
 
 			for _, orders := range c.orders {
@@ -103,20 +102,19 @@ func TestOnlyTheLastingPartOfAShortageIsWithheld(t *testing.T) {
 			}
 
 			s.equal("the journal", s.adjustments(), c.journal)
-			s.equal("a task is open", len(s.tasks()) > 0, c.approval)
+			s.equal("an operator is asked", len(s.configuredRepair().Tasks(nil)) > 0, c.approval)
 		})
 	}
 }
 
-// Cancelled orders hold more units than the shop lacks, and keep them until an operator approves.
-func TestNothingIsWithheldForReturnsThatStillWait(t *testing.T) {
+// Cancelled orders hold more units than the shop lacks.
+func TestNothingIsWithheldWhileCancelledOrdersCoverTheShortage(t *testing.T) {
 	s := newSharedRow(t)
-	s.settings.Stock = config.Default().Stock
 	s.cancel(s.sell(10)...)
 
 	for _, orders := range []int{4, 1, 1} {
 		s.passAfter(orders)
 	}
 
-	s.equal("available", s.available(), int64(90))
+	s.equal("available, and the journal", []any{s.available(), s.adjustments()}, []any{int64(94), ""})
 }

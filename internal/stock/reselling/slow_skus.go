@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 	"github.com/seckill/reconciler/reservation"
@@ -61,7 +62,6 @@ func (r *Reseller) isolate(s *sweep) {
 // rejoin puts an isolated SKU back into the shared passes.
 func (r *Reseller) rejoin(own *Reseller) {
 	own.moveTimers(own.in, r)
-	r.checkedAll = r.checkedAll && own.checkedAll
 	delete(r.isolated, own.in)
 }
 
@@ -69,10 +69,8 @@ func (r *Reseller) moveTimers(sku reservation.Selection, to *Reseller) {
 	ofSKU := func(v reservation.VersionID) bool { return skuOf(v) == sku }
 
 	to.cancelledSince = moveEntries(r.cancelledSince, to.cancelledSince, func(h hashVersion) bool { return sku.Matches(h.Scope) })
-	to.standing = moveEntries(r.standing, to.standing, ofSKU)
-	to.totals = moveEntries(r.totals, to.totals, ofSKU)
-	to.mismatched = moveEntries(r.mismatched, to.mismatched, ofSKU)
-	to.caughtUpAt = moveEntries(r.caughtUpAt, to.caughtUpAt, ofSKU)
+	to.gaps = moveEntries(r.gaps, to.gaps, ofSKU)
+	to.suspectSince = moveEntries(r.suspectSince, to.suspectSince, ofSKU)
 }
 
 // moveEntries returns the destination, which it creates if necessary.
@@ -182,14 +180,14 @@ func (s *sweep) noteDuration(v *version, took time.Duration) {
 }
 
 // divideDuration attributes the time of a shared count to its versions, in proportion to their orders.
-func (s *sweep) divideDuration(versions []*version, counted map[reservation.VersionID]pgstore.Difference, took time.Duration) {
+func (s *sweep) divideDuration(versions []*version, counted map[reservation.VersionID]ledger.Version, took time.Duration) {
 	var orders int64
 	for _, d := range counted {
-		orders += d.Orders
+		orders += d.Active
 	}
 
 	perOrder := took / time.Duration(max(orders, 1))
 	for _, v := range versions {
-		s.noteDuration(v, perOrder*time.Duration(counted[v.VersionID].Orders))
+		s.noteDuration(v, perOrder*time.Duration(counted[v.VersionID].Active))
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/stock/reselling"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // besideASlowSKU adds a sale whose order "slow" runs a PL/pgSQL statement whenever the view computes the column.
@@ -35,6 +36,14 @@ func (s *sale) delayBy(statement string) {
 	s.sql(`CREATE OR REPLACE FUNCTION public.delay(text) RETURNS boolean LANGUAGE plpgsql STABLE AS $$ BEGIN ` + statement + `; RETURN true; END $$`)
 }
 
+// damage makes Redis refuse to return a buyer's unit.
+func (s *sale) damage(name string) (mend func()) {
+	mend = s.replica(name)
+	s.do("copy", reservation.DefaultKeyspace.Stock(s.scope), reservation.DefaultKeyspace.User(s.scope, name), "replace")
+
+	return mend
+}
+
 // twoPasses begins a grace, and ends it.
 func (s *sale) twoPasses() reselling.Outcome {
 	s.job.Pass(s.t.Context())
@@ -52,7 +61,7 @@ func TestASKUThatTimesOutStopsNoOther(t *testing.T) {
 				slow.cancel("ann")
 
 				s.cancel(buyers[:2]...)
-				s.refund(buyers[2]) // The returns wait until a count has found this difference.
+				s.refund(buyers[2]) // Only a count shows that this one has no room.
 
 				out := run(s)
 				s.equal("available", s.availableIn(s.scope, slow.scope), []int64{2, 8})
@@ -62,7 +71,9 @@ func TestASKUThatTimesOutStopsNoOther(t *testing.T) {
 
 				s.delayBy("NULL")
 				s.job.Age(time.Minute)
-				slow.want(run(s), "returned=1", 9)
+				out = run(s)
+				s.must(out.Err)
+				s.equal("returned, and available", []int64{int64(len(out.Returned)), slow.available()}, []int64{1, 9})
 			})
 		}
 	}
@@ -84,7 +95,9 @@ func TestOtherSKUsDoNotRestForASlowCount(t *testing.T) {
 func TestASlowSKUKeepsItsTaskUntilTheCauseEnds(t *testing.T) {
 	s := newSelling(t, 4)
 	slow := s.besideASlowSKU("bucket_id", "NULL")
-	s.sql(`UPDATE shop.stock SET sold = sold + 8 WHERE activity_id = $1`, slow.scope.ActivityID)
+	slow.buy(slow.scope, "ann")
+	slow.cancel("ann")
+	mend := slow.damage("ann")
 	s.twoPasses()
 	s.equal("tasks", len(s.tasks()), 1)
 	opened := s.tasks()[0].ID
@@ -97,7 +110,7 @@ func TestASlowSKUKeepsItsTaskUntilTheCauseEnds(t *testing.T) {
 		s.equal("the task", s.tasks()[0].ID, opened)
 	}
 
-	s.sql(`UPDATE shop.stock SET sold = 1 WHERE activity_id = $1`, slow.scope.ActivityID)
+	mend()
 	s.twoPasses()
 	s.equal("tasks", len(s.tasks()), 0)
 
@@ -131,7 +144,7 @@ func TestAManualPassKeepsTheTaskOfAnIsolatedSKU(t *testing.T) {
 			slow := s.besideASlowSKU("active", "NULL")
 			slow.buy(slow.scope, "ann")
 			slow.cancel("ann")
-			s.sql(`DELETE FROM shop.stock WHERE activity_id = $1`, slow.scope.ActivityID)
+			slow.damage("ann")
 
 			s.twice()
 			s.job.Age(time.Hour)

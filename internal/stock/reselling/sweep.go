@@ -7,20 +7,24 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stock/allocator"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
 // sweep goes once through all versions that are on sale. A pass consists of one to three sweeps.
 type sweep struct {
 	*Reseller
-	policy config.Returns
-	act    bool                     // false: it only reports what it would do
-	only   map[reservation.Ref]bool // nil: all reservations
-	whole  bool                     // it also handles late payments, counters and tasks
-	keeper *allocator.Keeper        // nil in [Reseller.Look]
+	policy  config.Returns
+	byHand  bool                     // no later sweep follows, so nothing waits for longer than the grace
+	resells bool                     // false: cancelled orders keep their units
+	act     bool                     // false: it only reports what it would do
+	only    map[reservation.Ref]bool // nil: all reservations
+	whole   bool                     // it also handles late payments, withheld units and tasks
+	keeper  *allocator.Keeper        // nil in [Reseller.Look]
 
 	began      time.Time           // by PostgreSQL's clock
 	evaluation *pgstore.Evaluation // nil unless the sweep is whole and has begun
@@ -29,18 +33,15 @@ type sweep struct {
 	// These replace the reseller's memory afterwards, so it forgets whatever this sweep did not see again.
 	stillCancelled map[hashVersion]time.Time
 	stillSettled   map[reservation.Scope]settledOrders
-	stillStanding  map[reservation.VersionID]standing
+	stillGaps      map[reservation.VersionID]ledger.Gaps
+	stillSuspect   map[reservation.VersionID]time.Time
 
 	shared         bool                           // it watches several SKUs
 	slow, timeouts map[reservation.Selection]bool // by SKU
 
-	awaited  []reservation.VersionID // with orders that wait for a unit
-	closed   map[reservation.Scope]bool
-	followed map[reservation.VersionID]bool // it has booked the lasting part of their shortage
-	unbooked []unbooked
-	out      Outcome
-
-	writeOffNeedsOperator map[reservation.VersionID]bool
+	awaited []reservation.VersionID // with orders that wait for a unit
+	closed  map[reservation.Scope]bool
+	out     Outcome
 }
 
 // begin reads the server's time. A whole sweep also starts the evaluation of its tasks.
@@ -58,10 +59,9 @@ func (s *sweep) begin(ctx context.Context) (err error) {
 func (s *sweep) run(ctx context.Context) {
 	s.stillCancelled = map[hashVersion]time.Time{}
 	s.stillSettled = map[reservation.Scope]settledOrders{}
-	s.stillStanding = map[reservation.VersionID]standing{}
+	s.stillGaps = map[reservation.VersionID]ledger.Gaps{}
+	s.stillSuspect = map[reservation.VersionID]time.Time{}
 	s.closed = map[reservation.Scope]bool{}
-	s.followed = map[reservation.VersionID]bool{}
-	s.writeOffNeedsOperator = map[reservation.VersionID]bool{}
 	s.slow = map[reservation.Selection]bool{}
 	s.timeouts = map[reservation.Selection]bool{}
 
@@ -71,53 +71,70 @@ func (s *sweep) run(ctx context.Context) {
 		return
 	}
 
+	if s.whole && s.resells {
+		s.fail(s.serveLatePayments(ctx, versions))
+	}
 	if s.whole {
-		s.correctStock(ctx, versions)
+		s.fail(s.reviewStocks(ctx, slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return !v.sells() })))
 	}
 
-	withCancellations := slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return len(v.scopes) == 0 || s.timedOut(v) })
-	for some := range slices.Chunk(withCancellations, versionsAtOnce) {
+	unsettled := slices.DeleteFunc(slices.Clone(versions), func(v *version) bool {
+		return (len(v.scopes) == 0 && !v.mayHaveGap) || s.timedOut(v) || s.repeatWaits(v)
+	})
+	for some := range slices.Chunk(unsettled, versionsAtOnce) {
 		// The hashes come first. A hash read after the snapshot could hold a unit that the order has taken since.
 		holders := s.readHolders(ctx, some)
 		for _, v := range some {
 			v.holds = len(holders[v.VersionID]) > 0
-			s.resell(ctx, v, holders[v.VersionID])
+			s.fail(s.settle(ctx, v, holders[v.VersionID]))
 		}
-
-		s.repayDebts(ctx, some) // a debt that a count has found blocks their returns
 	}
 
-	if s.whole && s.act {
+	if s.whole && s.act && s.resells {
 		s.fail(s.noteTallies(ctx, versions))
 	}
 }
 
-// correctStock brings Redis into line with the shop before any unit is returned.
-func (s *sweep) correctStock(ctx context.Context, versions []*version) {
-	s.fail(s.serveLatePayments(ctx, versions))
-	s.repayDebts(ctx, versions)
+// settle moves a version toward its target. holders are the reservations of its cancelled orders that still have a unit.
+func (s *sweep) settle(ctx context.Context, v *version, holders []reservation.Member) error {
+	done := s.timeWriting()
+	waitingBefore := len(s.out.Waiting)
 
-	running := slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return v.ended })
-	if s.policy.Enabled && len(running) > 0 {
-		s.fail(s.reviewCounters(ctx, running))
-		s.fail(s.carryLeftovers(ctx, slices.DeleteFunc(running, s.timedOut)))
+	cancelled, reading, err := s.decide(ctx, v, holders)
+	if err != nil {
+		return err
 	}
+
+	s.countAsHolding(v, cancelled, reading)
+	move := s.lastingMove(v, reading)
+	due, spare := s.passGate(v, cancelled, reading, move.Return)
+
+	returnedBefore := len(s.out.Returned)
+	s.returnAll(ctx, v, reading, due, s.keeper.Apply)
+	if len(spare) > 0 {
+		s.fail(s.handOver(ctx, v, reading, spare))
+	}
+	s.noteMove(v, int64(len(s.out.Returned)-returnedBefore))
+
+	moved, err := s.follow(ctx, v, reading, move)
+	if moved || len(due) > 0 { // otherwise the count has only served the search
+		done()
+	}
+
+	s.noteReview(v, reading, s.out.Waiting[waitingBefore:])
+	return err
 }
 
-// resell returns the due units of a version. holders are the reservations of its cancelled orders that still have one.
-func (s *sweep) resell(ctx context.Context, v *version, holders []reservation.Member) {
-	done := s.timeWriting()
-	due, err := s.decide(ctx, v, holders)
-	s.fail(err)
-	if len(due) == 0 {
-		return // without done: a decision that returns nothing counts as searching
-	}
+// handOver returns the spare units that waiting orders need. Those need no room, because no buyer gets them.
+func (s *sweep) handOver(ctx context.Context, v *version, r *allocator.Reading, spare []reservation.Member) error {
+	needed, others, err := s.neededByOrders(ctx, v, r, spare)
+	s.returnAll(ctx, v, r, needed, s.keeper.ApplyForOrders)
 
-	s.fail(s.dropUnneeded(ctx, v, due))
-	for _, scope := range v.scopes {
-		s.fail(s.returnUnits(ctx, v, scope, due[scope]))
+	others = slices.DeleteFunc(others, func(m reservation.Member) bool { return s.onlyForOrders(v, m.Scope) })
+	if len(others) > 0 {
+		s.wait(ReasonShopHasFewer, texts.FreeStock(r.Target(), max(r.Offered(), 0)), others...)
 	}
-	done()
+	return err
 }
 
 // timeWriting keeps the time until done out of the search, for which a pass rests.

@@ -2,7 +2,6 @@ package reselling
 
 import (
 	"context"
-	"slices"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
@@ -14,38 +13,51 @@ import (
 // tallyReading is the tally of one count.
 type tallyReading struct {
 	ledger.Tally
-	noneCancelled bool
+	cancelled int64
 }
 
-func readTally(chain ledger.Chain) *tallyReading {
-	return &tallyReading{chain.Tally(), !slices.ContainsFunc(chain, func(v ledger.Version) bool { return v.Cancelled > 0 })}
-}
+func readTally(v ledger.Version) *tallyReading { return &tallyReading{v.Tally(), v.Cancelled} }
 
 // tallyMemory is what earlier sweeps have read and stored for a version.
 type tallyMemory struct {
 	reading *tallyReading
 	stored  *pgstore.TallyNote
+	settled bool // one of those notes was
 }
 
 // next returns what to store, given a sweep's reading, which may be nil.
 //
 // A sweep lists the cancelled orders before it counts, so its own reading may include some that it has missed. But if it finds
 // none that holds a unit, the previous reading is from before any that will.
+//
+// A counter's tally is settled like that only once, or a view that hides a few orders at a time would never add up. Afterwards it
+// follows only the part of a fall that no cancellation explains: 6 of a fall of 8 beside 2 new cancellations.
 func (m tallyMemory) next(now *tallyReading, noneHolds bool) (note pgstore.TallyNote, found bool) {
 	switch {
-	case now != nil && now.noneCancelled:
+	case now != nil && now.cancelled == 0:
 		return pgstore.TallyNote{Tally: now.Tally, Settled: true}, true
-	case noneHolds && m.reading != nil:
+	case noneHolds && m.reading != nil && (m.reading.FreeOnly || !m.settled):
 		note = pgstore.TallyNote{Tally: m.reading.Tally, Settled: true}
 		if now != nil && now.FreeOnly == note.FreeOnly {
 			note.Units = max(note.Units, now.Units)
 		}
 		return note, true
 	case now != nil:
-		return pgstore.TallyNote{Tally: now.Tally}, true
+		return pgstore.TallyNote{Tally: now.Tally, SoldOutside: now.soldOutsideSince(m.reading)}, true
 	default:
 		return note, false
 	}
+}
+
+// soldOutsideSince is by how much a counter has risen without an order or a cancellation.
+func (r tallyReading) soldOutsideSince(earlier *tallyReading) int64 {
+	if earlier == nil || r.FreeOnly {
+		return 0
+	}
+
+	fall, _ := r.FallSince(&earlier.Tally)
+	cancellations := max(r.cancelled-earlier.cancelled, 0)
+	return max(fall-cancellations, 0)
 }
 
 // noteTallies stores those that have changed. It ends a sweep, whose errors may have hidden cancelled orders.
@@ -63,6 +75,7 @@ func (s *sweep) noteTallies(ctx context.Context, versions []*version) error {
 		if found && (m.stored == nil || *m.stored != note) {
 			notes[v.VersionID] = note
 			m.stored = &note
+			m.settled = m.settled || note.Settled
 		}
 		if v.tally != nil {
 			m.reading = v.tally

@@ -2,83 +2,128 @@ package reselling
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
-	"github.com/seckill/reconciler/reconcile/stockcount"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
-// waiver is the evidence for lifting returns.max_return. That limit guards against an order view that calls paid
-// orders cancelled. Such orders restock nothing, so a stock row that has followed the cancellations speaks against them.
-type waiver struct {
-	agrees bool // the row matches the active orders, but for a difference that needs no approval
-	agreed bool // the same, by the difference that was last recorded
+// restocks is what the stock row says about a version's cancellations. returns.max_return guards against an order view that calls
+// paid orders cancelled. Such orders restock nothing, so a row that has followed the cancellations speaks against them.
+type restocks int
 
-	// These two rows prove nothing by their difference, and are examined further only if the limit would halt.
-	hasSurplus     bool
-	needsAllRounds bool // the counter includes earlier rounds
+const (
+	restocksUnproven restocks = iota + 1 // the limit holds
+	restocksProven                       // the limit is waived
+	restocksMissing                      // no unit is returned
+)
 
-	tally ledger.Tally
-	total int64 // sets the tolerance
-}
-
-// waiverOf believes no number that merely repeats the orders. If 30 paid orders seem cancelled, a row with 470 spare units
-// shows no shortage, and an inherited one takes them for earlier sales.
-func waiverOf(o stockcount.Offer) waiver {
-	w := waiver{total: o.Total, tally: o.Chain.Tally(), hasSurplus: o.Chain.Surplus() > 0, needsAllRounds: o.Chain.EarlierSales() > 0}
-	w.agrees = w.tolerates(o.Difference())
-	w.agreed = w.tolerates(o.Corrections.Difference)
-
-	return w
-}
-
-func (w waiver) tolerates(difference int64) bool {
-	return ledger.MayCorrectAutomatically(difference, 0, w.total)
-}
-
-// waivesLimit reports whether the scope may return more units than max_return allows.
-func (s *sweep) waivesLimit(ctx context.Context, v *version, scope reservation.Scope) (bool, error) {
-	if s.policy.MaxReturn.Hard() {
-		return false, nil
-	}
-
-	// A closed bucket's orders may be archived, and its units go only to waiting orders.
-	if s.closed[scope] && v.waiver.agreed {
-		return true, nil
-	}
-
-	if w := &v.waiver; w.hasSurplus || w.needsAllRounds {
-		agrees, err := s.showsRestocks(ctx, v)
-		if err != nil {
-			return false, err
+// judgeScope reads a version's restocks once in a sweep, and applies them to one of its scopes.
+func (s *sweep) judgeScope(ctx context.Context, v *version, facts ledger.Version, scope reservation.Scope, use pgstore.ReturnUse) (_ restocks, err error) {
+	if v.restocks == 0 {
+		if v.restocks, err = s.readRestocks(ctx, v.VersionID, facts); err != nil {
+			return 0, err
 		}
-
-		w.agrees = agrees
-		w.hasSurplus = false
-		w.needsAllRounds = false
 	}
 
-	return v.waiver.agrees, nil
+	// Where nobody can buy any more, orders may be archived, and the units go only to waiting orders.
+	switch {
+	case s.closed[scope] && facts.Row != nil:
+		return restocksProven, nil
+	case v.restocks != restocksMissing:
+		return v.restocks, nil
+	case s.onlyForOrders(v, scope):
+		return restocksUnproven, nil
+	case slices.Contains(use.Lifted, string(ReasonSoldAbove)):
+		return restocksUnproven, s.acceptTally(ctx, v, facts)
+	default:
+		return restocksMissing, nil
+	}
 }
 
-// showsRestocks examines a row that has a surplus, or counts earlier rounds.
-func (s *sweep) showsRestocks(ctx context.Context, v *version) (bool, error) {
-	before, err := s.postgres.Tally(ctx, v.VersionID)
+func (s *sweep) readRestocks(ctx context.Context, id reservation.VersionID, v ledger.Version) (restocks, error) {
+	if v.Row == nil {
+		return restocksUnproven, nil
+	}
+
+	before, err := s.postgres.Tally(ctx, id)
 	if err != nil {
-		return false, err
+		return 0, err
+	}
+	fall, known := v.Tally().FallSince(before)
+
+	if v.Row.FreeOnly {
+		// Without a surplus, wrongly inactive orders look like a shortage. Regular orders lower the tally too, so a fall proves nothing.
+		if (v.Surplus() > 0 && known && fall == 0) || (v.Surplus() <= 0 && v.Few(v.Shortage())) {
+			return restocksProven, nil
+		}
+		return restocksUnproven, nil
 	}
 
-	fall, known := v.waiver.tally.FallSince(before)
-	if v.waiver.hasSurplus {
-		return known && fall == 0, nil
+	if !known {
+		if fall, err = s.soldWithoutOrder(ctx, id, v); err != nil {
+			return 0, err
+		}
 	}
 
-	// On a row that was reset, an earlier round's orders can stand in for as many wrongly inactive ones.
-	if !v.waiver.tolerates(fall) {
-		return false, nil
+	if v.Few(fall) {
+		return restocksProven, nil
+	}
+	return restocksMissing, nil
+}
+
+// soldWithoutOrder stands in for the tally's fall if no daemon ran before the cancellations. The counter must then match the
+// version's orders, or those of all rounds.
+func (s *sweep) soldWithoutOrder(ctx context.Context, id reservation.VersionID, v ledger.Version) (int64, error) {
+	own := v.Row.Sold - v.Active
+	if v.Few(own) {
+		return own, nil
 	}
 
-	difference, found, err := s.postgres.DifferenceOfAllRounds(ctx, v.VersionID)
+	rounds, err := s.allocator.Counter().Rounds(ctx, []reservation.VersionID{id})
+	if all, counted := rounds[id].SoldWithoutOrder(); counted && all >= 0 { // otherwise the row was reset since a round
+		return all, err
+	}
+	return own, err
+}
 
-	return found && v.waiver.tolerates(difference), err
+// acceptTally starts the comparison again after an operator has lifted the halt.
+func (s *sweep) acceptTally(ctx context.Context, v *version, facts ledger.Version) error {
+	if !s.act {
+		return nil
+	}
+	return s.postgres.NoteTallies(ctx, map[reservation.VersionID]pgstore.TallyNote{v.VersionID: {Tally: facts.Tally(), Settled: true}})
+}
+
+// restockPatience is how long a counter may lag behind the cancellations before their returns halt. A late restock ends sooner.
+const restockPatience = time.Minute
+
+// holdSuspect keeps due units off sale, because their orders may be paid. If that lasts, it opens the task that halts the scope.
+func (s *sweep) holdSuspect(ctx context.Context, v *version, facts ledger.Version, members []reservation.Member) error {
+	s.wait(ReasonSoldAbove, texts.SoldCounter(facts.Row.Sold, facts.Active), members...)
+
+	since, known := s.suspectSince[v.VersionID]
+	if !known {
+		since = time.Now()
+	}
+	s.stillSuspect[v.VersionID] = since
+
+	if time.Since(since) < restockPatience && !s.byHand {
+		return nil
+	}
+	return s.haltReturns(ctx, ReasonSoldAbove, members)
+}
+
+// haltReturns opens return_storm for the scope of the members.
+func (s *sweep) haltReturns(ctx context.Context, cause Reason, members []reservation.Member) error {
+	if !s.act {
+		return nil
+	}
+
+	return s.postgres.ReportTasks(ctx, []reservation.TaskReport{{
+		Kind: reservation.TaskReturnStorm, Scope: members[0].Scope.Tag(), Cause: string(cause), Count: len(members), Sample: idsOf(members),
+	}})
 }

@@ -62,7 +62,7 @@ func TestOnlyARowThatShowsTheRestockWaivesMaxReturn(t *testing.T) {
 		returned               int64
 	}{
 		"counter, second round":             {counterColumns, 400, true, true, 24},
-		"counter, second round, wrong view": {counterColumns, 400, true, false, 20},
+		"counter, second round, wrong view": {counterColumns, 400, true, false, 0},
 		"free":                              {freeColumn, 0, false, true, 24},
 		"free, wrong view":                  {freeColumn, 0, false, false, 0},
 		"surplus":                           {freeColumn, 1, false, true, 20},
@@ -85,7 +85,7 @@ func TestOnlyARowThatShowsTheRestockWaivesMaxReturn(t *testing.T) {
 			s.must(out.Err)
 			s.equal("available", s.available(), c.returned)
 			s.equal("halted", out.Count(reselling.ReasonMaxReturn) > 0, c.returned == 20)
-			s.equal("a task is open", len(s.tasks()) > 0, c.returned < 24)
+			s.equal("a task is open", len(s.tasks()) > 0, c.returned < 24 && c.surplus > 0)
 		})
 	}
 }
@@ -115,7 +115,7 @@ func TestRaisingMaxReturnKeepsItsWaiver(t *testing.T) {
 }
 
 // The daemon watches a sale of 24 units, whose orders all become inactive around a restart.
-func TestTheTallyDecidesWhatTheDifferenceCannot(t *testing.T) {
+func TestTheTallyTellsRestocksFromAWrongView(t *testing.T) {
 	t.Parallel()
 
 	const (
@@ -135,7 +135,7 @@ func TestTheTallyDecidesWhatTheDifferenceCannot(t *testing.T) {
 		"a regular order in the wave":       {columns: freeColumn, restocked: true, during: regularOrder, returned: 20},
 		"an earlier delivery, a wrong view": {columns: freeColumn, earlier: delivery, returned: 20},
 		"reset row":                         {columns: counterColumns, reset: true, restocked: true, returned: 24},
-		"reset row, wrong view":             {columns: counterColumns, reset: true, returned: 20},
+		"reset row, wrong view":             {columns: counterColumns, reset: true, returned: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newWarehouse(t, 24, 400, c.columns)
@@ -175,4 +175,126 @@ func TestTheTallyFollowsRegularOrdersBetweenTwoWaves(t *testing.T) {
 
 	s.cancel(buyers[1:]...)
 	s.want(s.twice(), "returned=29", 30)
+}
+
+func (s *sale) orderRegularly(units int) {
+	s.t.Helper()
+	s.sql(`UPDATE shop.warehouse SET regular = regular + $1`, units)
+}
+
+// besideASurplus has sold its 40 units out of 400 goods, and the daemon has seen that.
+func besideASurplus(t *testing.T) (s *sale, buyers []string) {
+	t.Helper()
+
+	s = newWarehouse(t, 40, 400, counterColumns)
+	buyers = s.sell(40)
+	s.want(s.sweep(), "", 0)
+
+	return s, buyers
+}
+
+// passesFor makes the daemon's passes of some time.
+func (s *sale) passesFor(d time.Duration) reselling.Outcome {
+	s.sweep()
+	s.job.Age(time.Second)
+	s.sweep()
+	s.job.Age(d)
+
+	return s.sweep()
+}
+
+func TestACounterThatIgnoresCancellationsHaltsTheirReturns(t *testing.T) {
+	s, buyers := besideASurplus(t)
+	s.refund(buyers[:30]...)
+	s.want(s.passesFor(30*time.Second), "sold_above_orders=30", 0)
+	s.equal("the tasks within a minute", s.openTasks(), "")
+
+	s.want(s.passesFor(time.Minute), "sold_above_orders=30", 0)
+	s.equal("the task", s.openTasks(), "return_storm sold_above_orders")
+	s.job = s.reseller()
+	s.want(s.twice(), "max_return=30", 0)
+
+	// The operator finds that the orders are cancelled indeed. That allows as many returns as the usual limit.
+	s.must(s.postgres.Tasks.Resolve(t.Context(), s.tasks()[0].ID, "alice", "they are cancelled"))
+	s.want(s.twice(), "returned=20 max_return=10", 20)
+	s.equal("the next task", s.openTasks(), "return_storm max_return")
+
+	s.must(s.postgres.Tasks.Resolve(t.Context(), s.tasks()[0].ID, "alice", "these too"))
+	s.want(s.twice(), "returned=10", 30)
+	s.equal("the tasks at last", s.openTasks(), "")
+}
+
+func TestMendingTheViewEndsTheHaltWithoutAReturn(t *testing.T) {
+	s, buyers := besideASurplus(t)
+	s.view("activity_version", "false")
+	s.cancel(buyers[39])
+	s.want(s.twice(), "sold_above_orders=40", 0)
+	s.equal("a manual pass halts at once", s.openTasks(), "return_storm sold_above_orders")
+
+	s.view("activity_version", "status <> 'CANCELLED'")
+	s.must(s.postgres.Tasks.Resolve(t.Context(), s.tasks()[0].ID, "alice", "the view is mended"))
+	s.want(s.twice(), "returned=1", 1)
+	s.wantClean()
+}
+
+func TestAFewMissingOrLateRestocksHaltNothing(t *testing.T) {
+	s, buyers := besideASurplus(t)
+	s.refund(buyers[:6]...)
+	s.want(s.passesFor(30*time.Second), "sold_above_orders=6", 0)
+
+	s.sql(`UPDATE shop.stock SET sold = sold - 1`)
+	s.want(s.sweep(), "returned=6", 6)
+	s.equal("the tasks", s.openTasks(), "")
+}
+
+func TestAViewThatHidesAFewOrdersAtATimeIsStopped(t *testing.T) {
+	s, buyers := besideASurplus(t)
+	s.refund(buyers[:3]...)
+	s.want(s.twice(), "returned=3", 3)
+	s.want(s.sweep(), "", 3)
+	s.want(s.sweep(), "", 3)
+
+	s.refund(buyers[3:6]...)
+	s.want(s.twice(), "sold_above_orders=3", 3)
+}
+
+func TestSalesByHandHaltNoReturn(t *testing.T) {
+	t.Parallel()
+
+	for name, holding := range map[string]int{"after a return": 0, "beside an order without room": 1} {
+		t.Run(name, func(t *testing.T) {
+			s := newWarehouse(t, 40, 40, counterColumns)
+			buyers := s.sell(10)
+			s.sweep()
+			s.cancel(buyers[0])
+			s.refund(buyers[1:][:holding]...)
+			s.equal("returned", len(s.twice().Returned), 1)
+
+			s.orderRegularly(20)
+			s.must(s.twice().Err)
+			s.cancel(buyers[5])
+			s.equal("returned after 20 sales by hand", len(s.twice().Returned), 1)
+			s.equal("the tasks", s.openTasks(), "")
+		})
+	}
+}
+
+// No daemon has seen the row before the 24 orders of a second round turn inactive.
+func TestWithoutATallyTheCounterMustMatchTheOrders(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		sold     int
+		returned int64
+	}{"the row was reset": {0, 24}, "it counts the first round": {30, 24}, "reset, wrong view": {24, 0}, "not reset, wrong view": {54, 0}} {
+		t.Run(name, func(t *testing.T) {
+			s := newWarehouse(t, 30, 400, counterColumns)
+			s.startNextRound(30, 24)
+			s.refund(s.sell(24)...)
+			s.sql(`UPDATE shop.stock SET sold = CASE WHEN activity_version = $1 THEN $2 ELSE 0 END`, s.scope.Version, c.sold)
+
+			s.must(s.twice().Err)
+			s.equal("available", s.available(), c.returned)
+		})
+	}
 }

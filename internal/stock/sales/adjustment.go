@@ -8,9 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
-	"github.com/seckill/reconciler/internal/stock/allocator"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -20,7 +17,6 @@ import (
 type Adjustment struct {
 	transfer.SupplyRequest
 	TotalRaised bool // an adopter's total was raised, where no view shows it
-	OnlyProven  bool // with From: refuse units that need a count of the goods
 	DryRun      bool
 }
 
@@ -34,10 +30,6 @@ type Adjusted struct {
 	Repeated  bool  // an earlier call began it
 	Recovered bool  // Redis already had the units, and PostgreSQL had lost their record
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
-	Doubtful  int64 // free units of the shop's row that were not followed, because late payments may have used them
-
-	repayment allocator.Plan
-	backing   pgstore.Backing
 }
 
 // Errors of a stock adjustment that was begun. They come with an [Adjusted].
@@ -70,43 +62,13 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 	defer unlock()
 	result, err := m.planAdjustment(ctx, s)
 	if err == nil && !result.Repeated {
-		err = m.beginAdjustment(ctx, s, result)
+		err = m.postgres.BeginAdjustment(ctx, s.SupplyRequest, result.Rows)
 	}
 	if err != nil {
 		return Adjusted{}, err
 	}
 
 	return m.carryOut(ctx, s, result)
-}
-
-// beginAdjustment books the repayment first. That withdrawal then takes the added units as they come in, ahead of buyers.
-func (m *Manager) beginAdjustment(ctx context.Context, s Adjustment, planned Adjusted) error {
-	if planned.Repaid() > 0 || planned.repayment.RepaidFromRow > 0 {
-		if _, err := m.repayer(s).Correct(ctx, planned.repayment, s.Reason); err != nil {
-			return err
-		}
-	}
-
-	if s.OnlyProven {
-		return m.postgres.BeginProvenCarry(ctx, s.SupplyRequest, planned.Rows)
-	}
-	return m.postgres.BeginAdjustment(ctx, s.SupplyRequest, planned.Rows, planned.backing)
-}
-
-// repayer counts the units of cancelled orders as offered, since the daemon may resell them.
-func (m *Manager) repayer(s Adjustment) *allocator.Keeper {
-	return m.allocator.As(s.Actor).WithReselling()
-}
-
-// Repaid is how many of the version's units go to orders of a rolled version, which were paid after its roll.
-func (s Adjusted) Repaid() int64 { return s.repayment.Repaid() }
-
-// indebted makes a version count as short of units, so that stock can be added for its debt after the sale has ended.
-type indebted int64
-
-// Deviations is part of [transfer.Drift].
-func (debt indebted) Deviations(_ context.Context, scopes []reservation.Scope) []transfer.Deviation {
-	return slices.Repeat([]transfer.Deviation{{Units: -int64(debt)}}, len(scopes))
 }
 
 func (s Adjustment) requestID() string {
@@ -116,11 +78,6 @@ func (s Adjustment) requestID() string {
 	bucket := int64(-1)
 	if s.Bucket != nil {
 		bucket = *s.Bucket
-	}
-	if s.From != nil {
-		// The same command is advised again when as many orders are cancelled again. It cannot count twice: the rolled
-		// version has each kept unit only once, and the store refuses other units to a rerun.
-		return transfer.NewID()
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %d %s", s.Units, bucket, s.Reason))
 	return hex.EncodeToString(sum[:8])
@@ -136,7 +93,7 @@ func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, e
 	if err != nil {
 		return Adjusted{}, err
 	}
-	result := Adjusted{ID: s.ID, OwnStock: !reference, backing: pgstore.Backing{TotalRaised: s.TotalRaised}}.from(books)
+	result := Adjusted{ID: s.ID, OwnStock: !reference}.from(books)
 	if result.Repeated = len(result.Rows) > 0; result.Repeated {
 		return result, errors.Join(s.matches(result.Rows), books.Check())
 	}
@@ -146,37 +103,34 @@ func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, e
 			return Adjusted{}, err
 		}
 		if len(lost) > 0 {
-			return m.planRecovery(ctx, s, result, lost)
+			return m.planRecovery(ctx, s, result, books, lost)
 		}
 	}
 	return m.planNewAdjustment(ctx, s, result, books)
 }
 
 func (m *Manager) planNewAdjustment(ctx context.Context, s Adjustment, result Adjusted, books transfer.Books) (_ Adjusted, err error) {
-	if s.Units > 0 && s.From == nil {
-		if result.repayment, err = m.repayer(s).PlanRepayment(ctx, s.Key, s.Units); err != nil {
-			return Adjusted{}, err
-		}
-	}
-	planner := m.allocator.As(s.Actor).Filler().Planner
-	if result.Repaid() > 0 {
-		planner.Drift = indebted(result.Repaid())
-	}
-	if result.Rows, err = planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
+	if result.Rows, err = m.allocator.As(s.Actor).Filler().Planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
 		return Adjusted{}, err
 	}
-	if s.Units > 0 && result.OwnStock {
-		if result.backing.Count, err = m.allocator.Addable(ctx, books, s.Units); err != nil {
-			return Adjusted{}, err
-		}
-	}
-	if err := m.postgres.CheckAdjustment(ctx, s.SupplyRequest, result.backing); err != nil {
+	if err := m.checkAdjustment(ctx, s, books); err != nil {
 		return Adjusted{}, err
 	}
+
 	if s.DryRun {
-		result.Units, result.Total, result.Available = s.Units, result.Total+s.Units-result.Repaid(), max(result.Available+s.Units-result.Repaid(), 0)
+		result.Units = s.Units
+		result.Total += s.Units
+		result.Available = max(result.Available+s.Units, 0)
 	}
 	return result, nil
+}
+
+// checkAdjustment refuses what the journal would not take, and an addition that the shop has no goods for.
+func (m *Manager) checkAdjustment(ctx context.Context, s Adjustment, books transfer.Books) error {
+	if err := m.postgres.CheckAdjustment(ctx, s.SupplyRequest); err != nil || s.Units <= 0 {
+		return err
+	}
+	return m.allocator.CheckAddition(ctx, books, s.Units, s.TotalRaised)
 }
 
 // matches refuses an ID that was used for a different request.
@@ -233,8 +187,8 @@ func waitsFor(p transfer.Pair) error {
 	return fmt.Errorf("%s (`reconciler transfer show %s`)", p.Step().Why, p.Transfer.ID)
 }
 
-// FollowShop makes Redis offer what the shop's row of a version has free, and leaves that row alone. Units that came
-// from a rolled version are recorded as carried. The request's units and bucket are ignored. Repeating it finds nothing to do.
+// FollowShop makes Redis offer what the shop's row of a version has free, and leaves that row alone.
+// The request's units and bucket are ignored. Repeating it finds nothing to do.
 func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error) {
 	if err := s.Key.Scope(0).Validate(); err != nil {
 		return Adjusted{}, fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, err)
@@ -243,7 +197,7 @@ func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error
 		return Adjusted{}, err
 	}
 	keeper := m.allocator.As(s.Actor)
-	plan, err := keeper.Plan(ctx, s.Key, ledger.Permission{Lower: true, Raise: true, Grant: true})
+	plan, err := keeper.PlanFollow(ctx, s.Key)
 	if err != nil {
 		return Adjusted{}, err
 	}
@@ -256,13 +210,13 @@ func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error
 	if err != nil && len(rows) == 0 {
 		return Adjusted{}, err
 	}
-	result := Adjusted{Rows: rows, Units: plan.Units(), Doubtful: plan.Doubtful}
+	result := Adjusted{Rows: rows, Units: plan.Units()}
 	books, readErr := m.allocator.Books(ctx, s.Key)
 	if err = errors.Join(err, readErr); err != nil {
 		return result, fmt.Errorf("%w: %w", ErrAdjustmentUnfinished, err)
 	}
 	if len(rows) > 0 && !s.DryRun {
-		return Adjusted{ID: rows[0].RequestID, Doubtful: plan.Doubtful}.from(books), nil
+		return Adjusted{ID: rows[0].RequestID}.from(books), nil
 	}
 	now := Adjusted{ID: transfer.NewID()}.from(books)
 	result.Total, result.Available = now.Total+plan.Units(), max(now.Available+plan.Units(), 0)

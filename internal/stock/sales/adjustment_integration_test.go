@@ -12,7 +12,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/setup/doctor"
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
 )
@@ -76,7 +75,7 @@ func TestConcurrentAdjustmentsCountOnce(t *testing.T) {
 		plan, err := b.Adjustment(t.Context(), s)
 		b.succeeds(err)
 		calls = append(calls,
-			func() { _ = b.Postgres.BeginAdjustment(t.Context(), s.SupplyRequest, plan.Rows, pgstore.Backing{}) },
+			func() { _ = b.Postgres.BeginAdjustment(t.Context(), s.SupplyRequest, plan.Rows) },
 			func() { _ = b.Postgres.BookWithdrawal(t.Context(), withdrawal, 4) })
 	}
 	var all sync.WaitGroup
@@ -93,17 +92,17 @@ func TestAdjustmentWithAnOwnStockTable(t *testing.T) {
 	b.adoptStock()
 	s := b.request(5)
 	s.TotalRaised = true // the view overrides the flag
-	b.wantRefusal(s, "shows 10, and must show 15; as the table stands, no unit can be added")
+	b.wantRefusal(s, "has 10 free, which is 5 too few")
 	b.exec(`UPDATE shop.stock SET total = 15`)
 	b.adjustment(5)
-	b.wantRefusal(s, "shows 15, and must show 20")
+	b.wantRefusal(s, "has 15 free, which is 5 too few")
 	if done := b.adjustment(-3); !done.OwnStock {
 		t.Errorf("%+v", done)
 	}
 	b.wantUnits(15, 12)
 	b.wantDoctor(doctor.Warning, "lower your stock by 3 now")
 	b.exec(`UPDATE shop.stock SET total = 11`)
-	b.wantDoctor(doctor.Warning, "queued and then refused")
+	b.wantDoctor(doctor.OK, "your table has 11 free") // the daemon withholds a shortage
 	b.exec(`UPDATE shop.stock SET total = 12`)
 	b.wantDoctor(doctor.OK, "12 units (5 added, 3 withdrawn)")
 	b.exec(`DROP VIEW seckill.stock_evidence`)

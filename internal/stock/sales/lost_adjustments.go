@@ -9,7 +9,7 @@ import (
 
 // planRecovery handles an addition that repeats what a PostgreSQL restore has undone. Redis still has those units, so
 // only the journal and the shop's total change.
-func (m *Manager) planRecovery(ctx context.Context, s Adjustment, result Adjusted, lost []transfer.Transfer) (Adjusted, error) {
+func (m *Manager) planRecovery(ctx context.Context, s Adjustment, result Adjusted, books transfer.Books, lost []transfer.Transfer) (Adjusted, error) {
 	if units := transfer.Supplied(lost); units != s.Units {
 		return Adjusted{}, fmt.Errorf("%w: Redis has %d added units that PostgreSQL has no record of, as after a restore: "+
 			"if that stock exists, record it first with --add %[2]d. Otherwise run `reconciler reconcile`, and approve the recount", transfer.ErrSupplyRefused, units)
@@ -17,13 +17,10 @@ func (m *Manager) planRecovery(ctx context.Context, s Adjustment, result Adjuste
 	for i := range lost {
 		row := &lost[i]
 		row.RequestID, row.Reason, row.CreatedBy = s.ID, s.Reason, s.Actor
-		if s.From != nil && row.Units() > 0 {
-			row.Kind = transfer.Carried
-		}
 	}
 	result.Rows, result.Recovered = lost, true
 	if s.DryRun {
 		result.Units, result.Total = s.Units, result.Total+s.Units
 	}
-	return result, m.postgres.CheckAdjustment(ctx, s.SupplyRequest, result.backing)
+	return result, m.checkAdjustment(ctx, s, books)
 }

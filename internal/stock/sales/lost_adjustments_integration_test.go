@@ -26,7 +26,7 @@ func TestRepeatingAnAdditionThatARestoreUndidAddsItsUnitsOnce(t *testing.T) {
 			repeat := b.request(8)
 			if c.ownTable {
 				b.adoptStock()
-				b.wantRefusal(repeat, "must show 28")
+				b.wantRefusal(repeat, "has 20 free, which is 8 too few")
 				b.exec(`UPDATE shop.stock SET total = 28`)
 			}
 			for _, repeat.DryRun = range []bool{true, false, false} {

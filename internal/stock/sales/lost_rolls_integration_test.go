@@ -18,8 +18,8 @@ func TestAnImportRestoresTheRollsThatPostgresLost(t *testing.T) {
 			t.Parallel()
 			b := newBench(t)
 			b.create()
-			for range order {
-				_, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", "")
+			for _, version := range []int64{8, 9} {
+				_, err := b.rollTo(version)
 				b.succeeds(err)
 			}
 			for _, table := range []string{"seckill.scope", "seckill.scope_allocation"} {
@@ -35,9 +35,8 @@ func TestAnImportRestoresTheRollsThatPostgresLost(t *testing.T) {
 				b.succeeds(b.ImportCounted(t.Context(), id, "test"))
 			}
 			for id.Version = 7; id.Version <= 9; id.Version++ {
-				stock, err := b.Postgres.ShopStock(t.Context(), id)
-				b.succeeds(err)
-				inShop += stock.Total
+				total, _ := b.stock(b.spec, id.Version)
+				inShop += total
 			}
 			reader := b.NewSaleReports()
 			report, err := reader.Read(t.Context(), salereport.Query{ActivityID: id.ActivityID, CompareFor: 1})

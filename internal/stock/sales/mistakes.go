@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
@@ -126,7 +125,7 @@ func (m *Manager) PreviewRoll(ctx context.Context, r Roll) (Preview, error) {
 		return p, err
 	}
 	m.previewPurchaseLimit(ctx, &p)
-	return p, m.previewUnits(ctx, a, &p)
+	return p, nil
 }
 
 // previewPurchaseLimit notes that the new version's Redis keys know nothing of earlier buyers, where no index does either.
@@ -137,43 +136,6 @@ func (m *Manager) previewPurchaseLimit(ctx context.Context, p *Preview) {
 			p.Notes = append(p.Notes, l.WhyMissing())
 		}
 	}
-}
-
-// previewUnits notes a slip where the roll would offer units of shop.stock that the version was never given.
-func (m *Manager) previewUnits(ctx context.Context, a activity, p *Preview) error {
-	if ours, err := m.postgres.HasReferenceStock(ctx); err != nil || !ours {
-		return err
-	}
-	var current []reservation.VersionID
-	for _, old := range a.versions {
-		if old.VersionID.Version == a.current {
-			current = append(current, old.VersionID)
-		}
-	}
-	stocks, err := m.postgres.ShopStocks(ctx, current)
-	if err != nil {
-		return err
-	}
-	for i, stock := range stocks {
-		if stock.Total <= max(stock.Registered, stock.Sold) {
-			continue
-		}
-
-		chain, err := m.postgres.Chain(ctx, current[i])
-		if err != nil {
-			return err
-		}
-
-		split := chain.Split(ledger.Row{Total: stock.Total, Sold: stock.Sold}, stock.Registered)
-		toRepay := chain.Overdraft() - chain.SettledOverdraft()
-		expected := max(stock.Registered-stock.Sold-toRepay, 0)
-
-		if extra := split.OnSale - expected; extra > 0 {
-			p.slip(fmt.Sprintf("SKU %s was given %d units, but its total in shop.stock is %d: the new version would sell all %d that are left. "+
-				"If that is not intended, lower the total by %d first", current[i].SKUID, stock.Registered, stock.Total, split.OnSale, extra))
-		}
-	}
-	return nil
 }
 
 // previewTimes says whose times a roll of several SKUs changes. Giving one time to SKUs that had different ones is a slip.

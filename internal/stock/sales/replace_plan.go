@@ -149,14 +149,11 @@ func (m *Manager) areInList(ctx context.Context, buckets []stores.LiveBucket, sp
 
 // quotas returns the units of one version's SKUs, with what operators have added or withdrawn.
 func (m *Manager) quotas(ctx context.Context, buckets []stores.LiveBucket) (map[string]int64, error) {
-	withheld, err := m.postgres.TakenUnasked(ctx, versionIDs(pgstore.ScopesOf(registeredOf(buckets))))
+	stocks, err := m.postgres.Stocks(ctx, versionIDs(pgstore.ScopesOf(registeredOf(buckets))))
 
 	quotas := map[string]int64{}
-	for _, b := range buckets {
-		if _, begun := quotas[b.Scope.SKUID]; !begun {
-			quotas[b.Scope.SKUID] = b.Total + withheld[b.Scope.VersionID()]
-		}
-		quotas[b.Scope.SKUID] += b.Added - b.Withdrawn
+	for v, stock := range stocks {
+		quotas[v.SKUID] = stock.Quota
 	}
 
 	return quotas, err

@@ -11,10 +11,12 @@ import (
 	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -34,20 +36,16 @@ type Roll struct {
 	Reopen []string
 	// LeaveLost gives up the units of buckets that Redis has lost since the roll began.
 	LeaveLost bool
-	// OldCapped asserts that the adopter's old stock row is capped, where no view shows it.
-	OldCapped bool
 
-	// Wait bounds all waits for reservations. 0 means 30 s with shop.stock. With an adopter's stock table it means
-	// three minutes for a pause or a stalled consumer, and no bound for other waits while the sale goes on.
+	// Wait bounds all waits for reservations. 0 means three minutes for a pause or a stalled consumer, and no bound for
+	// other waits while the sale goes on.
 	Wait time.Duration
-	// Reconcile paces the deep reconciliations that an adopter's stock table requires.
+	// Reconcile paces the deep reconciliations.
 	Reconcile config.Reconcile
 	// Guarded makes and finishes stock adjustments over stores that refuse changes in mode observe. nil: the rolling manager does.
 	Guarded *Manager
 	// Messages tells silent reservations from those in the consumer's backlog. If it is nil, the roll waits for both.
 	Messages earlyrecovery.Messages
-	// MayDrop is asked whether buyers who are silent, or still queued after the wait, may lose their purchase. nil means yes.
-	MayDrop func(buyers int) bool
 	// Waiting is told at each poll what the roll waits for; it may be nil.
 	Waiting func(texts.Text)
 	// Note receives warnings; it may be nil.
@@ -66,14 +64,12 @@ type RolledSKU struct {
 	SKUID   string
 	From    int64
 	To      int64
-	Sold    int64 // the old version's active orders; in shop.stock, its counter
-	Left    int64 // units of the new version
+	Sold    int64 // the old version's active orders
+	Left    int64 // units that the new version offers
 	Buckets int64 // of the new version
 	Open    bool  // false: it is prepared, and opened by another call
 	// Totals are what the shop must write before that call, if it has a row per version. nil: unknown, or nothing to write.
 	Totals *ledger.Totals
-	// Doubtful is the free units of the old row that stay off sale, because late payments may have used them.
-	Doubtful int64
 }
 
 // ErrUndecided means that reservations of the old version were not decided in time. Rolling again goes on from there.
@@ -82,10 +78,8 @@ var ErrUndecided = errors.New("reservations of the old version are still undecid
 // Roll ends the current version of every SKU of an activity, and begins a new one with the units
 // that are left. After a crash, running it again continues it.
 //
-// All checks come first, so a refused roll leaves the sale as it was. With the reference stock
-// table, the queue drains, Redis is closed and one transaction caps the old row at what was sold. We cannot cap an
-// adopter's table. There the old version is paused, and closed once its remaining units are
-// proved.
+// All checks come first, so a refused roll leaves the sale as it was. The old version is paused, and closed once its
+// remaining units are proved. The new one opens in the same call, unless the shop must first give it a stock row.
 func (m *Manager) Roll(ctx context.Context, r Roll, actor, reason string) ([]RolledSKU, error) {
 	r.actor = actor
 	r.noted = map[string]bool{}
@@ -155,8 +149,8 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 	for i, v := range old {
 		steps[i] = pgstore.RollStep{
 			VersionID: v.last.VersionID, To: r.To, Flags: r.flags(),
-			Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
-				return r.successor(v.last, left).registration()
+			Registration: func(quota int64) (reservation.Version, []reservation.Bucket) {
+				return r.successor(v.last, quota).registration()
 			},
 		}
 	}
@@ -180,24 +174,22 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 	if err := c.refuseNewPause(ctx, old); err != nil {
 		return nil, err
 	}
-	rolled, err := c.moveStock(ctx, old, steps)
+	rolled, err := c.moveQuotas(ctx, old, steps)
 	if err != nil {
 		return nil, c.withWayOut(ctx, err)
 	}
 	prepared := plan.versionsBySKU(r.To)
 	for i, v := range old {
-		r.noteDoubts(v, rolled[i], prepared[v.last.SKUID])
+		r.noteSurprises(v, rolled[i].Left, prepared[v.last.SKUID])
 	}
-	if r.Prepare, err = m.mustPrepare(ctx, r, plan); err != nil {
-		return nil, err
-	}
-	begun, err := m.begin(ctx, r, old, rolled, actor)
+
+	begun, err := m.begin(ctx, r, plan, rolled)
 	if err != nil {
 		return nil, fmt.Errorf("%w\nNothing sells until you finish the roll: `%s`", err, texts.RollCommand(r.ActivityID, r.To, ""))
 	}
 
 	m.resolveOfferTasks(ctx, r, old)
-	if !r.Prepare {
+	if begun[0].Open {
 		m.postgres.Jobs.RequestFollowUp(ctx, actor)
 	}
 
@@ -206,10 +198,6 @@ func (m *Manager) rollAsPlanned(ctx context.Context, r Roll, plan rollPlan, acto
 
 // noteSuccessors ends the stock adjustments of the old versions, and keeps new ones from beginning.
 func (m *Manager) noteSuccessors(ctx context.Context, r Roll, old []ending, steps []pgstore.RollStep, actor string) error {
-	if err := cmp.Or(r.Guarded, m).repayDebts(ctx, old, actor); err != nil {
-		r.notef("the units of recent late payments could not be withdrawn before the roll: %v. Afterwards, run `reconciler reconcile` to see whether any stay off sale", err)
-	}
-
 	before, err := m.readBooks(ctx, idsOfEndings(old)...)
 	if err != nil {
 		return err
@@ -256,47 +244,6 @@ func (r Roll) notef(format string, args ...any) {
 	}
 }
 
-// mustPrepare reports whether the new version must stay closed. With an adopter's stock table, a
-// late message could still make an order of the old version. So only a second call opens the new
-// one, and only once the old row is capped.
-func (m *Manager) mustPrepare(ctx context.Context, r Roll, before rollPlan) (bool, error) {
-	ours, err := m.postgres.HasReferenceStock(ctx)
-	if err != nil || ours || r.Prepare {
-		return r.Prepare, err
-	}
-	next := slices.DeleteFunc(slices.Clone(before.registered), func(s pgstore.RegisteredScope) bool { return s.Scope.Version != r.To })
-	if len(next) == 0 {
-		return true, nil
-	}
-	err = m.refuseUncapped(ctx, r, before.old)
-	// A sold-out row looks capped before the shop has done its part.
-	soldOut := !slices.ContainsFunc(next, func(s pgstore.RegisteredScope) bool { return s.Initial > 0 })
-	firstStep := errors.Is(err, ErrNotCapped) || err == nil && soldOut && !r.OldCapped
-	if firstStep && slices.ContainsFunc(next, func(s pgstore.RegisteredScope) bool { return s.ConfirmedAt.IsZero() }) {
-		return true, nil // the first call was interrupted before it could print the units to move
-	}
-	return false, err
-}
-
-func (m *Manager) refuseUncapped(ctx context.Context, r Roll, old []ending) error {
-	caps, err := m.postgres.StockCaps(ctx, idsOfEndings(old), r.To)
-	if err != nil {
-		return err
-	}
-	for i, v := range old {
-		if row := caps[i]; row.Known && !row.Capped || !row.Known && !r.OldCapped {
-			return fmt.Errorf("%w: SKU %s, version %d", ErrNotCapped, v.last.SKUID, v.last.Version)
-		}
-	}
-	return nil
-}
-
-// ErrNotCapped means that an adopter's stock table could still sell units of the
-// old version, which the new one has now.
-var ErrNotCapped = errors.New("the old version's row in your stock table may still sell: set its total to what is sold, in the transaction that gives the new version its row; " +
-	"then open it, with --old-stock-capped if seckill.stock_evidence is missing or shows no row for the old version. " +
-	"If one row serves all versions, make the view show it under the new version, and pass that flag too")
-
 // abandonLost closes the buckets that [Roll].LeaveLost has left out. Until then they make every reconciliation incomplete.
 func (m *Manager) abandonLost(ctx context.Context, versions []ending, present [][]reservation.Scope, actor, reason string) error {
 	var lost []reservation.Scope
@@ -311,65 +258,35 @@ func (m *Manager) abandonLost(ctx context.Context, versions []ending, present []
 	return err
 }
 
-// moveStock closes the old versions, and registers the new ones with what is left of them.
-func (c closing) moveStock(ctx context.Context, old []ending, steps []pgstore.RollStep) ([]pgstore.Rolled, error) {
-	ours, err := c.postgres.HasReferenceStock(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if ours {
-		if err := c.drainAndClose(ctx, old); err != nil {
-			return nil, err
-		}
-		return c.postgres.RollReferenceStock(ctx, steps, c.actor, c.reason)
-	}
+// moveQuotas closes the old versions, and registers the new ones with what is proved to be left of them.
+func (c closing) moveQuotas(ctx context.Context, old []ending, steps []pgstore.RollStep) ([]RolledSKU, error) {
 	proved, err := c.proveAndClose(ctx, old)
 	if err != nil {
 		return nil, err
 	}
-	return c.registerSuccessors(ctx, old, steps, proved)
-}
 
-// registerSuccessors gives the new versions the units that the closed ones are proved to have left.
-func (c closing) registerSuccessors(ctx context.Context, old []ending, steps []pgstore.RollStep, proved proof) ([]pgstore.Rolled, error) {
-	ids := idsOfEndings(old)
-	closingRows, err := c.postgres.ClosingRows(ctx, ids) // the first of the two readings that decide the stock layout
-	if err != nil {
-		return nil, err
-	}
-	stocks, err := c.postgres.ShopStocks(ctx, ids)
-	if err != nil {
-		return nil, err
-	}
-	unsold := make([]int64, len(old))
 	for i, v := range old {
-		steps[i].ClosingRow = closingRows[ids[i]]
-		facts := proved.endings[v.last.SKUID]
-		facts.Available, facts.Registered = proved.available(v), stocks[i].Registered
-		if stocks[i].Visible {
-			facts.Row = &ledger.Row{Total: stocks[i].Total, Sold: stocks[i].Sold}
-		}
-		unsold[i] = facts.Unsold()
-	}
-	given, err := c.postgres.Registry.RegisterSuccessors(ctx, steps, unsold, c.actor)
-	if err != nil {
-		return nil, err
-	}
-	orders, err := c.postgres.CountOrders(ctx, ids)
-	if err != nil {
-		return nil, err
-	}
-	rolled := make([]pgstore.Rolled, len(old))
-	for i, v := range old {
-		if available := proved.available(v); unsold[i] < available {
+		steps[i].Closed = proved[i].Version
+		steps[i].Quota = proved[i].nextQuota()
+
+		if behind := proved[i].available - steps[i].Quota; behind > 0 && !v.moved {
 			c.roll.notef("SKU %s: %d available units of version %d are not moved, because a withdrawal or orders still waited for them, or its stock is damaged",
-				v.last.SKUID, available-unsold[i], v.last.Version)
+				v.last.SKUID, behind, v.last.Version)
 		}
-		if unsold[i] < given[i] && !slices.ContainsFunc(pgstore.ScopesOf(v.buckets), proved.lacks) { // a lost bucket shows nothing
-			c.roll.notef("SKU %s: version %d was given %d units, and version %d shows only %d as left by now. Give the new row of your stock table no more than the old one had left",
-				v.last.SKUID, c.roll.To, given[i], v.last.Version, unsold[i])
-		}
-		rolled[i] = pgstore.Rolled{Left: given[i], Doubtful: proved.endings[v.last.SKUID].Doubtful}
+	}
+
+	quotas, err := c.postgres.Registry.RegisterSuccessors(ctx, steps, c.actor, c.reason)
+	if err != nil {
+		return nil, err
+	}
+	orders, err := c.postgres.CountOrders(ctx, idsOfEndings(old))
+	if err != nil {
+		return nil, err
+	}
+
+	rolled := make([]RolledSKU, len(old))
+	for i, v := range old {
+		rolled[i] = RolledSKU{SKUID: v.last.SKUID, From: v.last.Version, To: c.roll.To, Left: quotas[i]}
 		for _, n := range orders[i] {
 			rolled[i].Sold += n.Active + n.Unknown
 		}
@@ -377,39 +294,81 @@ func (c closing) registerSuccessors(ctx context.Context, old []ending, steps []p
 	return rolled, nil
 }
 
-// begin opens the new versions as they are registered, and makes them current.
-func (m *Manager) begin(ctx context.Context, r Roll, old []ending, rolled []pgstore.Rolled, actor string) ([]RolledSKU, error) {
-	ids := r.after(old)
+// begin creates the new versions as they are registered. Unless the roll stops there, it opens them and makes them current.
+func (m *Manager) begin(ctx context.Context, r Roll, plan rollPlan, rolled []RolledSKU) ([]RolledSKU, error) {
+	ids := r.after(plan.old)
 	registered, err := m.bucketsOf(ctx, ids)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]RolledSKU, len(old))
+	rows, err := m.readRollRows(ctx, r, plan.old)
+	if err != nil {
+		return nil, err
+	}
+
+	stops := r.Prepare || rows.awaitShop(plan.hasPrepared(r.To))
 	var last reservation.Version
-	for i, v := range old {
+	for i := range rolled {
 		next := registered[i][0].Version()
 		if next.EndsAt.After(last.EndsAt) {
 			last = next
 		}
-		out[i] = RolledSKU{SKUID: v.last.SKUID, From: v.last.Version, To: r.To, Sold: rolled[i].Sold, Left: rolled[i].Left, Buckets: next.Buckets, Open: !r.Prepare}
-		out[i].Doubtful = rolled[i].Doubtful
-	}
-	if err := m.provision(ctx, ids...); err != nil {
-		return out, err
-	}
-	if r.Prepare {
-		m.addTotals(ctx, r, old, out)
-		return out, nil
+
+		rolled[i].Buckets = next.Buckets
+		rolled[i].Open = !stops
+		rows.skus[i].describe(r, &rolled[i], rows.reference)
 	}
 
-	if err := m.recordLayouts(ctx, r, old); err != nil {
-		return nil, err
+	if err := m.provision(ctx, ids...); err != nil || stops {
+		return rolled, err
 	}
-	if err := m.activate(ctx, actor, ids...); err != nil {
+	if err := m.activate(ctx, r.actor, ids...); err != nil {
 		return nil, err
 	}
 
-	m.withdrawShortages(ctx, r, registered, out)
+	if err := m.followBeforeOpening(ctx, r, registered, rolled); err != nil {
+		return nil, err
+	}
 
-	return out, m.setCurrent(ctx, last)
+	return rolled, m.setCurrent(ctx, last)
+}
+
+// followBeforeOpening applies the stock rule to the new versions that gateways have not been sent to yet.
+func (m *Manager) followBeforeOpening(ctx context.Context, r Roll, next [][]pgstore.RegisteredScope, rolled []RolledSKU) error {
+	unopened := slices.DeleteFunc(slices.Concat(next...), func(b pgstore.RegisteredScope) bool { return !b.CurrentSince.IsZero() })
+	versions := versionIDs(pgstore.ScopesOf(unopened))
+	if err := m.withholdAgain(ctx, r, versions); err != nil {
+		return err
+	}
+
+	followed, warnings := cmp.Or(r.Guarded, m).FollowAtOnce(ctx, versions, r.actor)
+	for _, warning := range warnings {
+		r.notef("%s", warning)
+	}
+
+	for i, sku := range rolled {
+		if units := followed[next[i][0].Scope.VersionID()].Withheld; units > 0 {
+			rolled[i].Left = max(sku.Left-units, 0)
+			r.notef("%s", texts.Say("roll.shortage", "sku", sku.SKUID, "version", sku.To, "left", rolled[i].Left, "unsold", sku.Left))
+		}
+	}
+
+	return nil
+}
+
+// resolveOfferTasks ends the tasks about what the rolled versions offer. If that fails, the next reconciliation does it.
+func (m *Manager) resolveOfferTasks(ctx context.Context, r Roll, old []ending) {
+	evaluation, err := m.postgres.Tasks.Evaluate(ctx, taskkind.Reconciliation)
+	if err != nil {
+		return
+	}
+
+	rolled := setOf(idsOfEndings(old))
+	_, _ = evaluation.Report(ctx, pgstore.Findings{
+		Covers: func(t pgstore.Task) bool {
+			scope, err := reservation.ParseTag(t.Scope)
+			return err == nil && t.Kind == reconcile.CheckOffersTooMany && rolled[scope.VersionID()]
+		},
+		Reason: fmt.Sprintf("the sale was rolled to version %d", r.To),
+	})
 }

@@ -100,7 +100,7 @@ func (m *Manager) cancelAdjustments(ctx context.Context, r Roll, books transfer.
 	return nil
 }
 
-// proveMoves makes sure that the numbers include every stock adjustment and transfer. With an adopter's stock table the new
+// proveMoves makes sure that the numbers include every stock adjustment and transfer. The new
 // version gets what Redis has left, and a failover may have undone a stock adjustment there. It returns the units that
 // withdrawals still wait for in sold-out buckets: a stopped version may never free them.
 func (c closing) proveMoves(ctx context.Context, books transfer.Books, present numbers) (owed int64, _ error) {
@@ -136,27 +136,4 @@ func stillMoving(p transfer.Pair) error {
 		return fmt.Errorf("a transfer is not finished: %w; %s", waitsFor(p), remedy)
 	}
 	return fmt.Errorf("%w: %w; %s", pgstore.ErrAdjustmentOpen, waitsFor(p), remedy)
-}
-
-// repayDebts withdraws the units of late payments that the daemon has not seen yet. A roll of shop.stock goes by the rows,
-// which lack those units already, so the new version would otherwise lose them a second time.
-func (m *Manager) repayDebts(ctx context.Context, old []ending, actor string) error {
-	if ours, err := m.postgres.HasReferenceStock(ctx); err != nil || !ours {
-		return err
-	}
-	indebted, err := m.postgres.Indebted(ctx, idsOfEndings(old))
-	if err != nil {
-		return err
-	}
-
-	keeper := m.allocator.As(actor).WithReselling() // the roll moves the units of cancelled orders too
-	failures := make([]error, len(indebted))
-	for i, v := range indebted {
-		plan, err := keeper.PlanRepayment(ctx, v, 0)
-		if err == nil {
-			_, err = keeper.Correct(ctx, plan, "repaid before a roll")
-		}
-		failures[i] = err
-	}
-	return cmp.Or(failures...)
 }

@@ -31,7 +31,7 @@ func TestRollEndsOpenAdjustments(t *testing.T) {
 			b.redis.Del(b.t.Context(), reservation.DefaultKeyspace.Meta(lost), reservation.DefaultKeyspace.Stock(lost))
 			_, err := b.CloseBuckets(b.t.Context(), b.spec.Scopes()[lost.Bucket:][:1], "ann", "lost")
 			b.succeeds(err)
-		}, 18},
+		}, 8},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -120,13 +120,14 @@ func TestRollIgnoresTheAbandonedSuccessorOfAPastVersion(t *testing.T) {
 	t.Parallel()
 	b := newAdjustmentBench(t, 1)
 	first := b.spec.Version
-	for range 2 {
-		_, err := b.roll()
+	for i := range int64(2) {
+		_, err := b.rollTo(first + 1 + i)
 		b.succeeds(err)
 	}
 	b.exec(`UPDATE seckill.scope_allocation SET successor = $1 + 9, moved_at = NULL WHERE activity_version = $1`, first)
 	b.exec(`UPDATE seckill.scope SET starts_at = now() - interval '3 days', ends_at = now() - interval '2 days', retention_until = now() - interval '1 day'
 		WHERE activity_version = $1`, first)
+	b.exec(`UPDATE seckill.scope_allocation SET current_since = current_since - interval '1 day'`)
 	if rolled, err := b.roll(); err != nil || rolled[0].To != first+3 {
 		t.Errorf("%+v, %v; want version %d", rolled, err, first+3)
 	}

@@ -45,7 +45,7 @@ func TestRollAllowsForAWithdrawalThatFindsNoUnit(t *testing.T) {
 		noStockView      bool
 	}{
 		"the shop lacks the units":             {soldInShop: 10, left: 8},
-		"cancelled orders hold them":           {soldInShop: 8, left: 10},
+		"cancelled orders hold them":           {soldInShop: 8, left: 8},
 		"the shop may not have restocked them": {soldInShop: 8, left: 8, noStockView: true},
 	} {
 		t.Run(name, func(t *testing.T) {

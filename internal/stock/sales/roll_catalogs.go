@@ -20,7 +20,7 @@ func (m *Manager) ListedCatalogNeeds(ctx context.Context, r Roll) texts.Text {
 	for i, v := range plan.old {
 		counts[i] = prepared[v.last.SKUID].Buckets
 		if counts[i] == 0 {
-			counts[i] = r.successor(v.last, plan.left[i]).Buckets
+			counts[i] = plan.next(r, i).Buckets
 		}
 	}
 	if slices.Min(counts) != slices.Max(counts) {

@@ -55,7 +55,11 @@ func (b bench) duringProofs(do func(n int)) {
 }
 
 func (b bench) roll() ([]sales.RolledSKU, error) {
-	return b.Roll(b.t.Context(), sales.Roll{ActivityID: b.spec.ActivityID, OldCapped: true}, "test", "")
+	return b.Roll(b.t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", "")
+}
+
+func (b bench) rollTo(version int64) ([]sales.RolledSKU, error) {
+	return b.Roll(b.t.Context(), sales.Roll{ActivityID: b.spec.ActivityID, To: version}, "test", "")
 }
 
 func (b bench) change(target lua.State) {

@@ -59,7 +59,6 @@ func (b bench) crashesAt(write int, ownTable bool) (crashed bool) {
 	r := sales.Roll{ActivityID: b.spec.ActivityID, Wait: stacktest.Patience}.WithLongestPause(time.Nanosecond)
 	r.Waiting = func(texts.Text) { b.consume(purchase(b.spec, buyer)) }
 	command := func(opens bool) {
-		r.OldCapped = opens
 		rolled, err := b.Roll(ctx, r, "test", "")
 		if err != nil && strings.Contains(err.Error(), "crashed") {
 			crashed = true

@@ -5,6 +5,7 @@ package sales_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +15,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -23,6 +26,20 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// buy makes a reservation and an order for so many new users, in each bucket by turns.
+func (b bench) buy(spec sales.Spec, users int) {
+	b.t.Helper()
+
+	scopes := spec.Scopes()
+	for i := range users {
+		user := fmt.Sprintf("%s-%d-%d", spec.SKUID, spec.Version, i)
+		p := saletest.NewPurchase(scopes[i%len(scopes)], user, "click-"+user)
+
+		p.Reserve(b.t, b.Redis.Writer(), time.Hour)
+		b.consume(p)
+	}
+}
+
 func TestRollMovesWhatIsLeft(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -30,8 +47,8 @@ func TestRollMovesWhatIsLeft(t *testing.T) {
 	if err := b.CreateAll(t.Context(), []sales.Spec{b.spec, second}, "test", nil); err != nil {
 		t.Fatal(err)
 	}
-	b.sell(b.spec, 5)
-	b.sell(second, 33)
+	b.buy(b.spec, 5)
+	b.buy(second, 33)
 	rolled, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", "wrong price")
 	if err != nil {
 		t.Fatal(err)
@@ -64,13 +81,14 @@ func TestRollMovesWhatIsLeft(t *testing.T) {
 	if reply := b.reserve(next, "new"); reply.Code != lua.ReserveAccepted {
 		t.Errorf("the new version answers %s, want ACCEPTED", reply.Code)
 	}
+	b.consume(purchase(next, "new"))
 	// Rolling again makes another version.
 	var notes []string
 	again, err := b.Roll(t.Context(), sales.Roll{
-		ActivityID: b.spec.ActivityID, Buckets: 2, Wait: time.Millisecond, Note: func(text string) { notes = append(notes, text) },
+		ActivityID: b.spec.ActivityID, To: 9, Buckets: 2, Note: func(text string) { notes = append(notes, text) },
 	}, "test", "")
-	if err != nil || again[0].To != 9 || again[0].Left != 996 || again[0].Buckets != 2 || again[1].Buckets != 1 {
-		t.Errorf("rolled again: %+v, %v; want version 9 with 996 units in 2 buckets, and 7 in one", again, err)
+	if err != nil || again[0].To != 9 || again[0].Left != 995 || again[0].Buckets != 2 || again[1].Buckets != 1 {
+		t.Errorf("rolled again: %+v, %v; want version 9 with 995 units in 2 buckets, and 7 in one", again, err)
 	}
 	if all := strings.Join(notes, "\n"); !strings.Contains(all, "the bucket count is 1, not 2, because each bucket needs 10 units (units left: 7)") {
 		t.Errorf("notes: %s", all)
@@ -82,7 +100,7 @@ func TestRollGoesOn(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	b.create()
-	b.sell(b.spec, 5)
+	b.buy(b.spec, 5)
 	r := sales.Roll{ActivityID: b.spec.ActivityID, Prepare: true}
 	prepared, err := b.Roll(t.Context(), r, "test", "")
 	if err != nil {
@@ -111,7 +129,7 @@ func TestRollGoesOn(t *testing.T) {
 	}
 }
 
-// With an adopter's stock table, the remaining units are known only once every reservation is decided and none is lost.
+// The remaining units are known only once every reservation is decided and none is lost.
 func TestRollWaitsForAnAdoptersOrders(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -143,23 +161,13 @@ func TestRollWaitsForAnAdoptersOrders(t *testing.T) {
 	b.succeeds(purchase(b.spec, "buyer").Sell(t.Context(), b.owner))
 	rolled, err := b.Roll(t.Context(), r, "test", "")
 	if err != nil || len(rolled) != 1 || rolled[0].Left != 1000 || rolled[0].Sold != 1 || rolled[0].Open {
-		t.Errorf("rolled %+v, %v; want 1000 left and 1 sold, and not open: the new version has no row yet", rolled, err)
+		t.Fatalf("rolled %+v, %v; want 1000 left and 1 sold, and not open: there is no stock view", rolled, err)
 	}
-	// A late message could still make an order of the old version.
-	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrNotCapped) {
-		t.Errorf("with an old version that may still sell: %v, want ErrNotCapped", err)
+	if totals := rolled[0].Totals; totals == nil || *totals != (ledger.Totals{Old: 1, New: 1000}) {
+		t.Errorf("the totals are %+v, want 1 and 1000", totals)
 	}
-	b.exec(`CREATE TABLE public.laden (a text, s text, v bigint, total bigint, sold bigint)`)
-	b.exec(`INSERT INTO public.laden VALUES ($1, $2, 7, 1001, 1)`, b.spec.ActivityID, b.spec.SKUID)
-	b.exec(`CREATE VIEW seckill.stock_evidence AS SELECT a AS activity_id, s AS sku_id, v AS activity_version, total, sold FROM public.laden`)
-	b.exec(`GRANT SELECT ON seckill.stock_evidence TO seckill_operator`)
-	r.OldCapped = true // the flag does not override the table
-	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrNotCapped) {
-		t.Errorf("with an old row that has 1,000 units: %v, want ErrNotCapped", err)
-	}
-	b.exec(`UPDATE public.laden SET total = sold`)
-	if rolled, err = b.Roll(t.Context(), r, "test", ""); err != nil || !rolled[0].Open {
-		t.Errorf("once the old version is capped: %+v, %v", rolled, err)
+	if rolled, err = b.Roll(t.Context(), r, "test", ""); err != nil || !rolled[0].Open || rolled[0].To != 8 {
+		t.Errorf("when it is run again: %+v, %v", rolled, err)
 	}
 	b.wantAllStates(8, reservation.ScopeActive)
 }
@@ -169,9 +177,9 @@ func TestRollBelievesNoCounterAlone(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	b.create()
-	b.sell(b.spec, 5)
+	b.buy(b.spec, 5)
 	b.exec(`UPDATE shop.stock SET sold = 3 WHERE activity_id = $1`, b.spec.ActivityID)
-	if _, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", ""); err == nil || !strings.Contains(err.Error(), "sold_mismatch") {
+	if _, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", ""); !errors.Is(err, sales.ErrInconsistent) {
 		t.Errorf("with a counter of 3 and 5 orders: %v", err)
 	}
 	if found, _ := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}}); len(found) != 4 {
@@ -235,11 +243,8 @@ func TestOneSuccessor(t *testing.T) {
 	if err := b.Postgres.Registry.BeginRoll(t.Context(), []pgstore.RollStep{late}); !errors.Is(err, pgstore.ErrRolledMeanwhile) {
 		t.Errorf("noted: %v, want ErrRolledMeanwhile", err)
 	}
-	if _, err := b.Postgres.RollReferenceStock(t.Context(), []pgstore.RollStep{late}, "late", ""); !errors.Is(err, pgstore.ErrRolledMeanwhile) {
-		t.Errorf("shop.stock: %v, want ErrRolledMeanwhile", err)
-	}
-	if _, err := b.Postgres.Registry.RegisterSuccessors(t.Context(), []pgstore.RollStep{late}, []int64{5}, "late"); !errors.Is(err, pgstore.ErrRolledMeanwhile) {
-		t.Errorf("an adopter's: %v, want ErrRolledMeanwhile", err)
+	if _, err := b.Postgres.Registry.RegisterSuccessors(t.Context(), []pgstore.RollStep{late}, "late", ""); !errors.Is(err, pgstore.ErrRolledMeanwhile) {
+		t.Errorf("registered: %v, want ErrRolledMeanwhile", err)
 	}
 	found, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID, Version: new(int64(9))}})
 	if err != nil || len(found) != 0 {
@@ -337,16 +342,17 @@ func TestRollLeavesOutWhatWasStopped(t *testing.T) {
 		t.Errorf("the new version starts at %s, want as before at %s", next[0].StartsAt, b.spec.StartsAt)
 	}
 	r.Reopen = []string{second.SKUID}
+	r.To = 9
 	if rolled, err = b.Roll(t.Context(), r, "test", ""); err != nil || len(rolled) != 2 || rolled[1].From != 7 || rolled[1].To != 9 || rolled[1].Left != 40 {
 		t.Errorf("with --reopen: %+v, %v; want the second SKU's 40 units in version 9", rolled, err)
 	}
 }
 
 // A bucket that Redis has lost stops the roll before anything is closed, until an operator gives it up.
-// Only shop.stock knows how many units that bucket had left.
 func TestRollWithALostBucket(t *testing.T) {
 	t.Parallel()
-	for name, left := range map[string]int64{"shop.stock": 1001, "an adopter's": 751} {
+	const left = 751
+	for _, name := range []string{"shop.stock", "an adopter's"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := newBench(t)
@@ -365,13 +371,11 @@ func TestRollWithALostBucket(t *testing.T) {
 			if _, err := b.CloseBuckets(t.Context(), []reservation.Scope{lost}, "test", "the server is gone"); err != nil {
 				t.Fatal(err)
 			}
-			if name != "shop.stock" { // the other buckets are still reconciled
-				b.leak(b.spec, 1)
-				if _, err := b.roll(); !errors.Is(err, sales.ErrInconsistent) {
-					t.Errorf("with drift in a remaining bucket: %v", err)
-				}
-				b.leak(b.spec, -1)
+			b.leak(b.spec, 1) // the other buckets are still reconciled
+			if _, err := b.roll(); !errors.Is(err, sales.ErrInconsistent) {
+				t.Errorf("with drift in a remaining bucket: %v", err)
 			}
+			b.leak(b.spec, -1)
 			if rolled, err := b.Roll(t.Context(), r, "test", ""); err != nil || rolled[0].Left != left {
 				t.Errorf("once it is given up: %+v, %v; want %d units", rolled, err, left)
 			}
@@ -427,6 +431,7 @@ func TestRollAfterAnotherSKUJoined(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.exec(`UPDATE seckill.scope_allocation SET current_since = NULL WHERE sku_id = $1`, joined.SKUID) // as after an import
+	b.exec(`UPDATE seckill.scope_allocation SET current_since = current_since - interval '11 minutes'`)
 	if rolled, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", ""); err != nil || len(rolled) != 2 || rolled[0].To != 9 {
 		t.Errorf("rolled %+v, %v; want both SKUs to version 9", rolled, err)
 	}

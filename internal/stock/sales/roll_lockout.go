@@ -10,7 +10,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// usualPause is how long a roll of an adopter's stock table locks buyers out for undecided reservations, unless a backlog
+// usualPause is how long a roll locks buyers out for undecided reservations, unless a backlog
 // is shrinking.
 const usualPause = time.Minute
 
@@ -40,7 +40,7 @@ func (p pauseLimits) exhausted(paused time.Duration) bool {
 	return p.longest > 0 && paused >= p.longest
 }
 
-// lockout is the pause in which a roll of an adopter's stock table waits for the undecided reservations.
+// lockout is the pause in which a roll waits for the undecided reservations.
 type lockout struct {
 	closing
 

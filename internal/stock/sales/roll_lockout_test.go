@@ -43,31 +43,23 @@ func TestWhomARollWaitsFor(t *testing.T) {
 	const young, doubtful, old = 0, 31 * time.Second, 10 * time.Minute
 	const consumed, pending = reservation.MessageConsumed, reservation.MessagePending
 	for name, c := range map[string]struct {
-		ownTable, halted, ordered bool
-		age                       time.Duration
-		message                   reservation.MessageState
-		waitsIn                   lua.State // empty: it does not wait
+		ordered bool
+		age     time.Duration
+		message reservation.MessageState
+		waitsIn lua.State
 	}{
-		"silent":                {age: old, message: consumed},
-		"silent in a halt":      {age: old, message: consumed, halted: true, waitsIn: lua.StatePaused},
-		"just consumed":         {age: young, message: consumed, waitsIn: lua.StatePaused},
-		"in a long backlog":     {age: old, message: pending, waitsIn: lua.StatePaused},
-		"RocketMQ is down":      {age: old, message: reservation.MessageUnknown, waitsIn: lua.StatePaused},
-		"own, declined":         {ownTable: true, age: doubtful, message: consumed, waitsIn: lua.StateActive},
-		"own, unmarked order":   {ownTable: true, age: doubtful, message: consumed, ordered: true, waitsIn: lua.StatePaused},
-		"own, a short backlog":  {ownTable: true, age: doubtful, message: pending, waitsIn: lua.StatePaused},
-		"own, a longer backlog": {ownTable: true, age: old, message: pending, waitsIn: lua.StatePaused},
+		"silent":           {age: old, message: consumed, waitsIn: lua.StateActive},
+		"just consumed":    {age: young, message: consumed, waitsIn: lua.StatePaused},
+		"RocketMQ is down": {age: old, message: reservation.MessageUnknown, waitsIn: lua.StateActive},
+		"declined":         {age: doubtful, message: consumed, waitsIn: lua.StateActive},
+		"unmarked order":   {age: doubtful, message: consumed, ordered: true, waitsIn: lua.StatePaused},
+		"a short backlog":  {age: doubtful, message: pending, waitsIn: lua.StatePaused},
+		"a longer backlog": {age: old, message: pending, waitsIn: lua.StatePaused},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b := newAdjustmentBench(t, 1)
 			b.reservedAgo("ann", c.age)
-			if c.ownTable {
-				b.adoptStock()
-			}
-			if c.halted {
-				b.exec(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('release_storm', $1, 'max_release', 1)`, b.spec.Scopes()[0].Tag())
-			}
 			if c.ordered {
 				b.succeeds(purchase(b.spec, "ann").Sell(t.Context(), b.owner))
 			}
@@ -79,40 +71,10 @@ func TestWhomARollWaitsFor(t *testing.T) {
 				waitsIn = inRedis[0]
 				interrupt()
 			}}, "test", "")
-			if waitsIn != c.waitsIn || (err == nil) != (c.waitsIn == "") {
+			if waitsIn != c.waitsIn || !errors.Is(err, context.Canceled) {
 				t.Errorf("it waits in state %q, want %q: %v", waitsIn, c.waitsIn, err)
 			}
 		})
-	}
-}
-
-func TestARollCountsTheSilentBuyersThatItDrops(t *testing.T) {
-	t.Parallel()
-	b := newAdjustmentBench(t, 1)
-	b.reservedAgo("ann", time.Hour)
-	b.reservedAgo("bob", time.Hour)
-	b.reserve(b.spec, "eve")
-	var told []string
-	r := sales.Roll{ActivityID: b.spec.ActivityID, Messages: allMessages(reservation.MessageConsumed), Wait: time.Nanosecond}
-	if planned, err := b.PlanRoll(t.Context(), r); err != nil || planned[0].Queued != 1 || planned[0].Silent != 2 {
-		t.Errorf("planned %+v, %v", planned, err)
-	}
-	r.MayDrop = func(buyers int) bool {
-		inRedis, _ := b.states()
-		told = append(told, fmt.Sprintf("%d while %s?", buyers, inRedis[0]))
-		return buyers < 3
-	}
-	if _, err := b.Roll(t.Context(), r, "test", ""); !errors.Is(err, sales.ErrBuyersQueued) {
-		t.Fatal(err)
-	}
-	b.wantStates("ACTIVE")
-	r.MayDrop, r.Note = nil, func(text string) { told = append(told, text) }
-	_, err := b.Roll(t.Context(), r, "test", "")
-	b.succeeds(err)
-	for _, want := range []string{"2 while ACTIVE? 3 while PAUSED?", "1 queued buyer loses", "2 queued buyers lose"} {
-		if !strings.Contains(strings.Join(told, " "), want) {
-			t.Errorf("%q lacks %q", told, want)
-		}
 	}
 }
 
@@ -140,7 +102,7 @@ func TestARollResumesTheSaleForAReservationThatOutlastsItsPause(t *testing.T) {
 	}
 }
 
-// duringFirstReconciliation calls do once, before a roll of an adopter's table has paused anything.
+// duringFirstReconciliation calls do once, before a roll has paused anything.
 func (b bench) duringFirstReconciliation(do func()) {
 	b.proofs.key, b.proofs.run = b.Redis.Keys().SoldOut(b.spec.Scopes()[0]), sync.OnceFunc(do)
 }

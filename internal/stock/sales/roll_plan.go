@@ -2,6 +2,7 @@ package sales
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,6 +21,7 @@ type rollPlan struct {
 	old        []ending
 	present    [][]reservation.Scope // the buckets of each old version that Redis has
 	left       []int64               // their available units
+	withheld   []int64               // their withheld ones
 }
 
 func (p rollPlan) versionsBySKU(number int64) map[string]reservation.Version {
@@ -31,6 +33,17 @@ func (p rollPlan) versionsBySKU(number int64) map[string]reservation.Version {
 	}
 
 	return versions
+}
+
+// hasPrepared reports whether an earlier call has created the version in Redis, after which it printed the totals.
+func (p rollPlan) hasPrepared(number int64) bool {
+	next := slices.DeleteFunc(slices.Clone(p.registered), func(b pgstore.RegisteredScope) bool { return b.Scope.Version != number })
+	return len(next) > 0 && !slices.ContainsFunc(next, func(b pgstore.RegisteredScope) bool { return b.ConfirmedAt.IsZero() })
+}
+
+// next describes the successor of an old version, if nothing more is sold.
+func (p rollPlan) next(r Roll, i int) Spec {
+	return r.successor(p.old[i].last, p.left[i]+p.withheld[i])
 }
 
 // readPlan makes the checks that need no reconciliation, and sets r.To.
@@ -55,8 +68,14 @@ func (m *Manager) readPlan(ctx context.Context, r *Roll) (p rollPlan, err error)
 	if p.present, p.left, err = m.presentBuckets(ctx, *r, p.old); err != nil {
 		return p, err
 	}
+
+	stocks, err := m.postgres.Stocks(ctx, idsOfEndings(p.old))
+	if err != nil {
+		return p, err
+	}
 	for i, v := range p.old {
-		if err := r.successor(v.last, p.left[i]).Validate(); err != nil && !v.moved {
+		p.withheld = append(p.withheld, stocks[v.last.VersionID].Withheld)
+		if err := p.next(*r, i).Validate(); err != nil && !v.moved {
 			return p, fmt.Errorf("SKU %s: %w", v.last.SKUID, err)
 		}
 	}
@@ -67,11 +86,10 @@ func (m *Manager) readPlan(ctx context.Context, r *Roll) (p rollPlan, err error)
 // PlannedSKU is what a roll would do with one SKU.
 type PlannedSKU struct {
 	From       int64
-	Next       Spec // its Total is what Redis has available now
-	Selling    bool // the old version still sells, or is only paused
-	Queued     int  // buyers whom a roll of shop.stock waits for, and may drop
-	Silent     int  // buyers whom it drops without waiting
-	Stragglers int  // old reservations that any other roll waits for before it pauses
+	Next       Spec  // its Total includes the withheld units
+	Available  int64 // in Redis, now
+	Selling    bool  // the old version still sells, or is only paused
+	Stragglers int   // old reservations that the roll waits for before it pauses
 }
 
 // PlanRoll makes those checks of [Manager.Roll] that need no lock and no reconciliation. It changes nothing.
@@ -87,20 +105,13 @@ func (m *Manager) PlanRoll(ctx context.Context, r Roll) ([]PlannedSKU, error) {
 	if err := m.refuseHeld(ctx, r, stragglers); err != nil {
 		r.notef("the roll would be refused: %v", err)
 	}
-	q := m.newQueue(r)
-	ours, err := m.postgres.HasReferenceStock(ctx)
-	if ours {
-		err = q.read(ctx, plan.old)
-	}
-	if err != nil {
-		return nil, err
-	}
-	queuedOf, silentOf, stragglersOf := countBySKU(refsOf(q.awaited)), countBySKU(refsOf(q.silent)), countBySKU(stragglers)
+
+	stragglersOf := countBySKU(stragglers)
 	planned := make([]PlannedSKU, len(plan.old))
 	for i, v := range plan.old {
 		planned[i] = PlannedSKU{
-			From: v.last.Version, Next: r.successor(v.last, plan.left[i]), Selling: notAllClosed(v.buckets) && v.last.EndsAt.After(time.Now()),
-			Queued: queuedOf[v.last.SKUID], Silent: silentOf[v.last.SKUID], Stragglers: stragglersOf[v.last.SKUID],
+			From: v.last.Version, Next: plan.next(r, i), Available: plan.left[i],
+			Selling: notAllClosed(v.buckets) && v.last.EndsAt.After(time.Now()), Stragglers: stragglersOf[v.last.SKUID],
 		}
 	}
 	return planned, nil
@@ -123,20 +134,42 @@ func (m *Manager) nextVersion(ctx context.Context, r Roll, registered []pgstore.
 	if r.To != 0 {
 		return r.To, nil
 	}
+	return r.defaultVersion(registered, newest)
+}
+
+// repeatGuard is how long after a roll another one must name its version.
+const repeatGuard = 10 * time.Minute
+
+// ErrJustRolled means that a roll without [Roll].To may be the repeat of one that has finished.
+var ErrJustRolled = errors.New("nothing was changed, because this may be a repeat")
+
+// defaultVersion continues an unfinished roll. After a finished one, it refuses for [repeatGuard].
+func (r Roll) defaultVersion(registered []pgstore.RegisteredScope, newest int64) (int64, error) {
 	moved := map[string]bool{} // SKUs whose units a roll has brought to the newest version
 	for _, s := range registered {
 		if s.Successor > newest {
 			return s.Successor, nil
 		}
-		moved[s.Scope.SKUID] = moved[s.Scope.SKUID] || s.Successor == newest && s.Moved
+		moved[s.Scope.SKUID] = moved[s.Scope.SKUID] || (s.Successor == newest && s.Moved)
 	}
-	if slices.ContainsFunc(registered, func(s pgstore.RegisteredScope) bool {
-		return s.Scope.Version == newest && moved[s.Scope.SKUID] &&
-			(s.State == reservation.ScopePrepared || s.State == reservation.ScopeActive && s.CurrentSince.IsZero())
-	}) {
-		return newest, nil // that roll has not come to its end
+
+	var openedAt time.Time
+	for _, s := range registered {
+		switch {
+		case s.Scope.Version != newest || !moved[s.Scope.SKUID]:
+		case s.State == reservation.ScopePrepared, s.State == reservation.ScopeActive && s.CurrentSince.IsZero():
+			return newest, nil // that roll has not come to its end
+		default:
+			openedAt = s.CurrentSince
+		}
 	}
-	return newest + 1, nil
+
+	r.To = newest + 1
+	if ago := time.Since(openedAt); ago < repeatGuard {
+		return 0, fmt.Errorf("activity %s was rolled to version %d only %s ago: %w. To roll again, name the version: `%s`",
+			r.ActivityID, newest, max(ago, 0).Round(time.Second), ErrJustRolled, r.command())
+	}
+	return r.To, nil
 }
 
 // ending is a version that a roll ends.
@@ -240,14 +273,10 @@ func (r Roll) continuing(last map[string]*ending, pauses map[reservation.Scope]p
 	return versions, nil
 }
 
-// noteDoubts warns where the new version may not be what was meant. It judges the units that have moved, which can differ
+// noteSurprises warns where the new version may not be what was meant. It judges the quota that has moved, which can differ
 // from what Redis had available before the roll.
-func (r Roll) noteDoubts(v ending, rolled pgstore.Rolled, prepared reservation.Version) {
-	next := r.successor(v.last, rolled.Left)
-	if rolled.Doubtful > 0 {
-		r.notef("%s: %d free units of the old row are left out of the sale, because late payments of an earlier version may have used them. "+
-			"Count the goods. If they are in stock besides those on sale, add them with `scope supply --add %d`", next, rolled.Doubtful, rolled.Doubtful)
-	}
+func (r Roll) noteSurprises(v ending, quota int64, prepared reservation.Version) {
+	next := r.successor(v.last, quota)
 
 	if v.moved {
 		if r.asksToChange(prepared, next) {
@@ -257,7 +286,7 @@ func (r Roll) noteDoubts(v ending, rolled pgstore.Rolled, prepared reservation.V
 	}
 
 	if next.Buckets < r.Buckets {
-		r.notef("%s: the bucket count is %d, not %d, because each bucket needs %d units (units left: %d)", next, next.Buckets, r.Buckets, MinPerBucket, rolled.Left)
+		r.notef("%s: the bucket count is %d, not %d, because each bucket needs %d units (units left: %d)", next, next.Buckets, r.Buckets, MinPerBucket, quota)
 	}
 	for _, doubt := range next.warnings(time.Now()) {
 		r.notef("%s: %s", next, doubt)

@@ -56,11 +56,17 @@ func (n numbers) undecided() (members int64) {
 	return members
 }
 
-// proof is what the old versions have left.
-type proof struct {
-	numbers
-	endings map[string]ledger.Ending // by SKU; the available units and the row are read after the close
+// remainder is what an old version is proved to have left. It is zero if its units have moved, or all its buckets are lost.
+type remainder struct {
+	ledger.Sale
+
+	available int64 // in Redis
+	unheld    int64 // see [unheld]
+	owed      int64 // units that withdrawals still wait for
 }
+
+// nextQuota caps the available units by the journal, since Redis may have accepted damage.
+func (r remainder) nextQuota() int64 { return r.NextQuota(min(r.available, r.unheld), r.owed) }
 
 func (v ending) sells() bool { return slices.ContainsFunc(v.buckets, inState(reservation.ScopeActive)) }
 
@@ -92,35 +98,35 @@ func (c closing) closeAll(ctx context.Context, versions []ending) error {
 
 // proveAndClose pauses the versions, waits until all is decided, proves their numbers,
 // and only then closes them. A paused version can be recounted and resumed, a closed one
-// cannot. It returns numbers that were the same before the proof and after the close.
-func (c closing) proveAndClose(ctx context.Context, versions []ending) (proof, error) {
+// cannot. It returns what each has left, by numbers that were the same before the proof and after the close.
+func (c closing) proveAndClose(ctx context.Context, versions []ending) ([]remainder, error) {
 	pause, err := c.newLockout(ctx, versions)
 	if err != nil {
-		return proof{}, err
+		return nil, err
 	}
 	for range maxProofs {
 		before, err := pause.awaitDecided(ctx)
 		if err != nil {
-			return proof{}, err
+			return nil, err
 		}
-		endings, failure := c.prove(ctx, versions, before)
+		left, failure := c.prove(ctx, versions, before)
 		after, err := c.stop(ctx, versions)
 		switch {
 		case err != nil:
-			return proof{}, err
+			return nil, err
 		case !maps.Equal(before, after):
 			continue
 		case failure != nil:
-			return proof{}, fmt.Errorf("%w. Put it right first", failure)
+			return nil, fmt.Errorf("%w. Put it right first", failure)
 		}
 		if err := c.closeAll(ctx, versions); err != nil {
-			return proof{}, err
+			return nil, err
 		}
 		if after, err = c.stop(ctx, versions); err != nil || maps.Equal(before, after) {
-			return proof{after, endings}, err
+			return left, err
 		}
 	}
-	return proof{}, fmt.Errorf("%w: its stock changed during each of %d reconciliations; let the daemon finish its repairs and transfers", ErrUndecided, maxProofs)
+	return nil, fmt.Errorf("%w: its stock changed during each of %d reconciliations; let the daemon finish its repairs and transfers", ErrUndecided, maxProofs)
 }
 
 // stop makes sure that the versions sell nothing, and then reads their numbers. Every step calls
@@ -199,15 +205,15 @@ func stoppedState(inRedis, registered lua.State) (target lua.State, due bool) {
 
 // prove checks every version before any is closed. A version whose units have moved was proved
 // before. It cannot be recounted any more, so later drift must not keep its successor closed.
-func (c closing) prove(ctx context.Context, versions []ending, present numbers) (map[string]ledger.Ending, error) {
+func (c closing) prove(ctx context.Context, versions []ending, present numbers) ([]remainder, error) {
 	books, err := c.readBooks(ctx, idsOfEndings(versions)...)
 	if err != nil {
 		return nil, c.roll.unprovedActivity(err)
 	}
-	endings := make([]ledger.Ending, len(versions))
+	left := make([]remainder, len(versions))
 	err = c.eachSKU(versions, func(i int, v ending) (err error) {
 		if !v.moved {
-			endings[i].Owed, err = c.proveMoves(ctx, books[v.last.VersionID], present)
+			left[i].owed, err = c.proveMoves(ctx, books[v.last.VersionID], present)
 		}
 		return unproved(v.last.VersionID, err)
 	})
@@ -217,7 +223,6 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 	scopes := make([][]reservation.Scope, len(versions))
 	for i, v := range versions {
 		if v.moved {
-			endings[i].Units, endings[i].Unheld = reservation.MaxNumber, reservation.MaxNumber
 			continue
 		}
 		scopes[i] = slices.DeleteFunc(pgstore.ScopesOf(v.buckets), present.lacks)
@@ -232,18 +237,20 @@ func (c closing) prove(ctx context.Context, versions []ending, present numbers) 
 	if err != nil {
 		return nil, err
 	}
-	bySKU := map[string]ledger.Ending{}
+
 	for i, v := range versions {
-		if offer, counted := offers[v.last.VersionID]; counted {
-			endings[i].Version = offer.Facts()
-			endings[i].Doubtful = offer.Plan(false, ledger.Permission{}).Doubtful
-			if endings[i].Unheld, err = unheld(offer, scopes[i]); err != nil {
-				return nil, unproved(v.last.VersionID, err)
-			}
+		offer, counted := offers[v.last.VersionID]
+		if !counted {
+			continue
 		}
-		bySKU[v.last.SKUID] = endings[i]
+
+		left[i].Sale = offer.Sale
+		left[i].available = present.available(v)
+		if left[i].unheld, err = unheld(offer, scopes[i]); err != nil {
+			return nil, unproved(v.last.VersionID, err)
+		}
 	}
-	return bySKU, nil
+	return left, nil
 }
 
 // countOffers counts all the versions, or fails.

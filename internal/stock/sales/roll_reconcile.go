@@ -12,12 +12,8 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// compareWhileSelling refuses a roll whose proof would fail, before any buyer is locked out. With the reference schema
-// there is no proof.
+// compareWhileSelling refuses a roll whose proof would fail, before any buyer is locked out.
 func (m *Manager) compareWhileSelling(ctx context.Context, r Roll, versions []ending) error {
-	if ours, err := m.postgres.HasReferenceStock(ctx); err != nil || ours {
-		return err
-	}
 	present, _, err := m.presentBuckets(ctx, r, versions)
 	if err != nil || !stillSelling(versions) {
 		return err

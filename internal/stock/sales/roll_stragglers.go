@@ -29,12 +29,11 @@ func stillSelling(versions []ending) bool {
 	return slices.ContainsFunc(versions, ending.sells) && !slices.ContainsFunc(versions, func(v ending) bool { return v.pausedByRoll })
 }
 
-// stragglers lists the reservations for which a roll of an adopter's stock table would probably pause a running sale in vain.
+// stragglers lists the reservations for which a roll would probably pause a running sale in vain.
 // A queued message is none, since only a pause drains a backlog. Answered ones get more time, for early recovery.
 func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]reservation.Ref, error) {
-	ours, err := m.postgres.HasReferenceStock(ctx)
-	if err != nil || ours || r.answersLate || !stillSelling(versions) {
-		return nil, err
+	if r.answersLate || !stillSelling(versions) {
+		return nil, nil
 	}
 	all, err := m.readUndecided(ctx, versions)
 	if err != nil {

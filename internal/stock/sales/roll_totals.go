@@ -2,49 +2,88 @@ package sales
 
 import (
 	"context"
-	"errors"
+	"slices"
 
-	"github.com/seckill/reconciler/reservation"
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 )
 
-// addTotals tells a shop with its own stock table which totals to write. The roll is prepared even if they cannot be read.
-func (m *Manager) addTotals(ctx context.Context, r Roll, old []ending, prepared []RolledSKU) {
-	readings, err := m.postgres.PreparedRolls(ctx, r.after(old))
-	chains, chainsErr := m.postgres.OwnStockChains(ctx, r.ActivityID, "")
-	if err = errors.Join(err, chainsErr); err != nil {
-		r.notef("the totals for your stock table are unknown: %v. To see them, roll again with --prepare", err)
-		return
+// rollRows is what the shop's stock table shows once the new versions are registered.
+type rollRows struct {
+	reference bool // the table is shop.stock, whose rows the roll has written
+	skus      []rowPair
+}
+
+// rowPair is the stock of a SKU's old and new version.
+type rowPair struct {
+	old, next   pgstore.VersionStock
+	closedTotal *int64 // of the old row at the roll, if it had a counter
+}
+
+func (m *Manager) readRollRows(ctx context.Context, r Roll, old []ending) (rollRows, error) {
+	from := idsOfEndings(old)
+	to := r.after(old)
+
+	reference, err := m.postgres.HasReferenceStock(ctx)
+	if err != nil {
+		return rollRows{}, err
+	}
+	stocks, err := m.postgres.Stocks(ctx, slices.Concat(from, to))
+	if err != nil {
+		return rollRows{}, err
+	}
+	closedTotals, err := m.postgres.Registry.ClosedTotals(ctx, from)
+	if err != nil {
+		return rollRows{}, err
 	}
 
-	sharesRow := map[reservation.VersionID]bool{}
-	for _, c := range chains {
-		sharesRow[c.Newest] = c.SharedBeforeLastRoll()
-	}
-
-	for i, next := range r.after(old) {
-		if !sharesRow[next] {
-			prepared[i].Totals = readings[old[i].last.VersionID].Totals()
+	rows := rollRows{reference: reference, skus: make([]rowPair, len(old))}
+	for i := range old {
+		rows.skus[i] = rowPair{old: stocks[from[i]], next: stocks[to[i]]}
+		if total, stored := closedTotals[from[i]]; stored {
+			rows.skus[i].closedTotal = &total
 		}
+	}
+	return rows, nil
+}
+
+// awaitShop reports whether the new versions must stay closed until the shop has written their rows. Once an earlier call
+// has told it so, the roll goes on, unless the view shows a SKU's old row and still no new one.
+func (rows rollRows) awaitShop(told bool) bool {
+	return !rows.reference && slices.ContainsFunc(rows.skus, func(p rowPair) bool {
+		if told {
+			return p.lacksRow() && p.old.HasRow
+		}
+		return p.lacksRow() || !p.next.HasView
+	})
+}
+
+func (p rowPair) lacksRow() bool { return p.next.HasView && !p.next.HasRow && p.next.Quota > 0 }
+
+// describe adds the totals to a SKU that stays closed, and warns of what the shop's stock cannot back.
+func (p rowPair) describe(r Roll, sku *RolledSKU, reference bool) {
+	// The view shows a row of the whole SKU under both versions, or only under the newest.
+	sharesRow := p.next.HasRow && (p.next.Row.HasFree || !p.old.HasRow || p.old.Row == p.next.Row)
+
+	switch {
+	case !sku.Open && !reference && !sharesRow:
+		sku.Totals = new(p.totals(sku.Sold))
+	case sku.Open && p.lacksRow():
+		r.notef("SKU %s: seckill.stock_evidence has no row for version %d, so nothing checks its units against your stock", sku.SKUID, sku.To)
+	}
+
+	if beyond := sku.Sold - p.old.Quota; beyond > 0 && !p.next.HasRow {
+		r.notef("SKU %s: version %d has %d orders beyond the units that it has kept. Unless you have goods for them, withdraw as many from version %d once it is open",
+			sku.SKUID, sku.From, beyond, sku.To)
 	}
 }
 
-// recordLayouts records what the shop has done with its rows, and warns if it has gained or lost units on the way.
-func (m *Manager) recordLayouts(ctx context.Context, r Roll, old []ending) error {
-	readings, err := m.postgres.RecordLayouts(ctx, r.after(old))
-	if err != nil {
-		if ctx.Err() != nil {
-			return err
-		}
-		r.notef("the stock layout is not recorded: %v. Version %d opens anyway. With your own stock table, state the layout with `reconciler scope roll --activity %s --stock-layout LAYOUT`",
-			err, r.To, r.ActivityID)
+// totals divides the old row as it was at the roll, since the shop may have lowered it by now.
+func (p rowPair) totals(orders int64) ledger.Totals {
+	closed := ledger.Version{Quota: p.old.Quota + p.next.Quota, Orders: ledger.Orders{Active: orders}}
+	if p.closedTotal != nil {
+		closed.Row = &ledger.Row{Total: *p.closedTotal, Sold: p.old.Row.Sold}
 	}
 
-	for _, v := range old {
-		rows := readings[v.last.VersionID]
-		if change := rows.TotalsChange(); change != 0 {
-			r.notef("SKU %s: the sum of the totals in your stock table has changed by %+d during the roll, from %d to %d. Unless the goods have changed too, set the total of version %d to %d",
-				v.last.SKUID, change, rows.Closed.Total, rows.Closed.Total+change, r.To, max(rows.New.Total-change, 0))
-		}
-	}
-	return nil
+	return closed.Totals(p.next.Quota)
 }

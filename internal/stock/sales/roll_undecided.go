@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -33,11 +32,6 @@ func (u *undecided) olderThan(age time.Duration) bool {
 
 func (u *undecided) expectsOrder() bool {
 	return u.record.Status.Unsent() || u.record.Status == reservation.StatusEnqueued
-}
-
-// overdue reports whether the reservation is silent once its message is consumed.
-func (u *undecided) overdue() bool {
-	return worker.UnansweredOf(&reservation.Input{Member: reservation.Member{Reservation: u.record}, NowMS: u.nowMS()}).Overdue
 }
 
 func refsOf(all []undecided) []reservation.Ref {

@@ -30,7 +30,7 @@ func TestARollLetsTheQueueDrain(t *testing.T) {
 		if running, err := b.Postgres.RollRunning(t.Context(), b.spec.ActivityID); !running {
 			t.Errorf("the roll does not show as running: %v", err)
 		}
-		b.succeeds(purchase(b.spec, "ann").Sell(t.Context(), b.owner)) // and marks nothing in Redis
+		b.consume(purchase(b.spec, "ann"))
 	})
 	if err != nil || rolled[0].Sold != 1 || !rolled[0].Open {
 		t.Errorf("%+v, %v; want the queued buyer's unit sold", rolled, err)
@@ -53,7 +53,7 @@ func TestARollIsNotRefusedForAStatusThatOnlyLags(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedDrainResumesTheSale(t *testing.T) {
+func TestARollThatIsInterruptedInItsPauseCanBeAborted(t *testing.T) {
 	t.Parallel()
 	b := newAdjustmentBench(t, 1)
 	b.reserve(b.spec, "ann")
@@ -61,6 +61,10 @@ func TestAnInterruptedDrainResumesTheSale(t *testing.T) {
 	if _, err := b.rollWhile(ctx, interrupt); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
+	b.wantStates("PAUSED")
+
+	_, err := b.AbortRoll(t.Context(), b.spec.ActivityID, "test", "")
+	b.succeeds(err)
 	b.wantStates("ACTIVE")
 	b.adjustment(1) // which a roll that has begun would refuse
 }

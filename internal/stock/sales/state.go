@@ -87,9 +87,6 @@ func (m *Manager) writeState(
 	lost := byState[stateLost]
 	delete(byState, stateLost)
 	if target == lua.StateActive {
-		if prepared := byState[lua.StatePrepared]; len(prepared) > 0 {
-			_, _ = m.postgres.RecordLayouts(ctx, versionIDs(prepared)) // a failure never keeps a sale closed
-		}
 		return m.postgres.Registry.ResumeScopes(ctx, scopes, actor, reason, func() error { return m.setStates(ctx, byState, target) })
 	}
 	if err := m.setStates(ctx, byState, target); err != nil {

@@ -11,14 +11,16 @@ import (
 
 // activeOrders is the number of a version's active orders.
 type activeOrders struct {
-	Orders int64
-	Exact  bool // no order of an unknown status or version may add to it
+	Orders    int64
+	Cancelled int64 // of lines, so it may be too high
+	Exact     bool  // no order of an unknown status or version may add to it
 }
 
 // activeSQL counts one version by the lines that name it. Its parameters are [skuArgs]. It sorts one short value per
 // order, where [countSQL] sorts whole rows twice.
 const activeSQL = `
 	SELECT count(DISTINCT concat(reservation_id, ' ', bucket_id) COLLATE "C") FILTER (WHERE active AND activity_version IS NOT NULL),
+	       count(*) FILTER (WHERE NOT active),
 	       count(*) FILTER (WHERE active IS NULL OR active AND activity_version IS NULL) = 0
 	FROM seckill.order_evidence WHERE ` + ofSKU
 
@@ -48,7 +50,7 @@ func (f *frozenOrders) countActive(ctx context.Context, walks []stockcount.Order
 
 	counts, err := f.CountEach(ctx, doubtful)
 	for i, walk := range doubtful {
-		active[places[i]] = activeIn(walk.Versions[0], counts[i])
+		active[places[i]].recount(walk.Versions[0], counts[i])
 	}
 
 	return active, err
@@ -68,7 +70,7 @@ func ordersHoldingUnits(ctx context.Context, db querier, v reservation.VersionID
 	return orders, err
 }
 
-func activeIn(version int64, counts []stockcount.OrderCount) activeOrders {
+func (a *activeOrders) recount(version int64, counts []stockcount.OrderCount) {
 	var unknown int64
 
 	active := map[int64]int64{}
@@ -77,5 +79,6 @@ func activeIn(version int64, counts []stockcount.OrderCount) activeOrders {
 		unknown += n.Unknown
 	}
 
-	return activeOrders{Orders: active[version], Exact: active[-1]+unknown == 0}
+	a.Orders = active[version]
+	a.Exact = active[-1]+unknown == 0
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
@@ -19,9 +18,6 @@ var _ transfer.Journal = (*Store)(nil)
 
 // ErrTotalNotRaised refuses to add units that an adopter's stock table may not have yet.
 var ErrTotalNotRaised = fmt.Errorf("%w: raise the total in your stock table first, or buyers would be queued and then refused", transfer.ErrSupplyRefused)
-
-// ErrNotReady refuses to carry units that need a count of the goods, or a change in the shop's own stock table.
-var ErrNotReady = errors.New("the rolled version has too few units that cancelled orders account for, and that the stock table has ready")
 
 // ofVersion selects the rows of the version in $1 to $3.
 const ofVersion = `activity_id = $1 AND sku_id = $2 AND activity_version = $3`
@@ -36,207 +32,73 @@ func lockVersion(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error 
 	return err
 }
 
-// Backing is what an addition rests on, besides the total in the stock view.
-type Backing struct {
-	TotalRaised bool // an operator's word, for a version that the view does not show
-	Count       *AddableCount
-}
-
-// AddableCount is what a count of Redis and the orders has found for a row with a counter.
-type AddableCount struct {
-	Units    int64 // see [ledger.Sale.Addable]
-	TakenOff int64 // the withheld and followed units of that moment
-}
-
 // CheckAdjustment makes the checks of [Store.BeginAdjustment], and changes nothing.
-func (s *Store) CheckAdjustment(ctx context.Context, r transfer.SupplyRequest, backing Backing) error {
-	_, err := checkAdjustment(ctx, s.pool, r, backing)
-	return failed("check the stock adjustment", err)
-}
-
-// adjustable is what the checks of a stock adjustment have read.
-type adjustable struct {
-	ShopStock
-	addition  ledger.Addition
-	overdraft int64 // see [ledger.Chain.SettledOverdraft]
-	carries   []ledger.Carry
+func (s *Store) CheckAdjustment(ctx context.Context, r transfer.SupplyRequest) error {
+	return failed("check the stock adjustment", checkAdjustment(ctx, s.pool, r))
 }
 
 var errUnopened = fmt.Errorf("%w: the roll to this version is not finished: run `scope roll` again first", transfer.ErrSupplyRefused)
 
-func checkAdjustment(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, backing Backing) (stock adjustable, _ error) {
+func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest) error {
 	var successor int64
-	var repeated, unopened bool
+	var repeated, unopened, reference bool
 	err := db.QueryRow(ctx, `
 		SELECT coalesce(successor, 0), EXISTS (SELECT FROM seckill.stock_supply WHERE `+ofVersion+` AND request_id = $4),
-		       current_since IS NULL AND EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND successor = $3)
-		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.Key, r.ID)...).Scan(&successor, &repeated, &unopened)
-	if err != nil {
-		return stock, err
-	}
-	stock.ShopStock, err = readShopStock(ctx, db, r.Key)
+		       current_since IS NULL AND EXISTS (SELECT FROM seckill.scope_allocation WHERE activity_id = $1 AND sku_id = $2 AND successor = $3),
+		       (`+referenceStock+`)
+		FROM seckill.scope_allocation WHERE `+ofVersion, versionArgs(r.Key, r.ID)...).Scan(&successor, &repeated, &unopened, &reference)
+
 	switch {
 	case err != nil:
+		return err
 	case successor != 0:
-		err = fmt.Errorf("%w: a roll to version %d has begun: finish it, and change the stock of that version", transfer.ErrSupplyRefused, successor)
+		return fmt.Errorf("%w: a roll to version %d has begun: finish it, and change the stock of that version", transfer.ErrSupplyRefused, successor)
 	case unopened: // resumed by hand; the shop may have no total for it yet
-		err = errUnopened
+		return errUnopened
 	case repeated:
-		err = fmt.Errorf("%w: another operator has just started the same stock adjustment", transfer.ErrSupplyRefused)
-	case r.Units > 0:
-		err = stock.checkAddition(ctx, db, r, backing)
-	}
-	return stock, err
-}
-
-// checkAddition makes sure that the shop has the units, or will get them.
-func (stock *adjustable) checkAddition(ctx context.Context, db batchQuerier, r transfer.SupplyRequest, backing Backing) error {
-	if stock.Reference && r.From == nil {
+		return fmt.Errorf("%w: another operator has just started the same stock adjustment", transfer.ErrSupplyRefused)
+	case r.Units > 0 && reference:
 		return mayRaiseReferenceStock(ctx, db)
-	}
-	if err := stock.explainAddition(ctx, db, r); err != nil || stock.Reference {
-		return err
-	}
-
-	if stock.Free != nil {
-		return checkSurplus(ctx, db, r.Key, r.Units, stock.addition.Units())
-	}
-
-	if err := stock.checkFree(ctx, db, r, backing.Count); err != nil {
-		return err
-	}
-
-	return stock.checkTotal(r, backing.TotalRaised)
-}
-
-// checkFree refuses to make Redis offer more than the row has free. Where the total is the tighter limit, it leaves the refusal
-// to [adjustable.checkTotal], so that the units which it names do fit.
-func (stock *adjustable) checkFree(ctx context.Context, db querier, r transfer.SupplyRequest, count *AddableCount) error {
-	if count == nil {
+	default:
 		return nil
 	}
-
-	// The daemon may have put units back since the count. The version's lock keeps it from doing so now.
-	var takenOff int64
-	err := db.QueryRow(ctx, `SELECT t.withheld + t.followed FROM seckill.scope_allocation AS a CROSS JOIN LATERAL (`+takenOut+`) AS t
-		WHERE `+ofVersion, versionArgs(r.Key)...).Scan(&takenOff)
-	if err != nil {
-		return err
-	}
-
-	// Carried units always fit, or `status` would advise them for ever. If the row lacks them, they are withheld afterwards.
-	putBack := max(count.TakenOff-takenOff, 0)
-	fitting := max(count.Units-putBack, stock.addition.Units())
-	if r.Units <= fitting || stock.fittingTotal() <= fitting {
-		return nil
-	}
-
-	return tooFewFreeError{free: stock.Total - stock.Sold, lacking: r.Units - fitting, fitting: fitting}
 }
 
-// fittingTotal is how many units the shop's total has beyond the registered ones.
-func (stock *adjustable) fittingTotal() int64 {
-	return stock.Total - stock.overdraft - stock.Registered
-}
-
-// checkTotal makes sure that the shop has raised its total for an addition.
-func (stock *adjustable) checkTotal(r transfer.SupplyRequest, totalRaised bool) (err error) {
-	fitting := stock.fittingTotal()
-
-	switch {
-	case stock.Visible && stock.overdraft > 0 && stock.Total-stock.overdraft < stock.Registered+r.Units:
-		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d, because the rows of earlier versions have sold %d units beyond their totals; %s",
-			ErrTotalNotRaised, stock.Total, stock.Registered+r.Units+stock.overdraft, stock.overdraft, whatFits(fitting))
-	case stock.derived && stock.Total < stock.Registered+r.Units:
-		return tooFewFreeError{free: stock.Total - stock.Sold, lacking: stock.Registered + r.Units - stock.Total, fitting: fitting}
-	case stock.Visible && stock.Total < stock.Registered+r.Units:
-		lacking := stock.Registered + r.Units - stock.Total
-		err = fmt.Errorf("%w: seckill.stock_evidence shows %d, and must show %d; %s", ErrTotalNotRaised, stock.RowTotal, stock.RowTotal+lacking, whatFits(fitting))
-		if stock.OfOthers > 0 { // that part is inferred, so the total may be right
-			err = fmt.Errorf("%w; if it already counts all your goods, leave its total alone", err)
-		}
-	case !stock.Visible && !totalRaised:
-		err = fmt.Errorf("%w: seckill.stock_evidence does not show this version, so confirm with --total-raised that it is %d", ErrTotalNotRaised, stock.Registered+r.Units)
-	}
-
-	if err != nil && r.From != nil { // a cancelled order does not prove that its unit is still in stock
-		return fmt.Errorf("%w; unless you move the units from the row of version %d, count the goods before you raise the total", err, *r.From)
-	}
-
-	return err
-}
-
-// BeginAdjustment puts the rows of a stock adjustment into the journal. For an addition, the same
-// transaction raises the total in shop.stock, which needs seckill_operator. An adopter's total
-// must have been raised before; where no view shows it, backing says so.
-func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer, backing Backing) error {
+// BeginAdjustment puts the rows of a stock adjustment into the journal. For an addition, the same transaction raises the total
+// in shop.stock, which needs seckill_operator. The caller checks that any other stock table has the units.
+func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer) error {
 	return s.change(ctx, "adjust the stock", func(tx pgx.Tx) error {
 		if err := markAdjusted(ctx, tx, r.Key); err != nil {
 			return err
 		}
-		stock, err := checkAdjustment(ctx, batchTx{tx}, r, backing)
-		if err != nil {
+		if err := checkAdjustment(ctx, tx, r); err != nil {
 			return err
 		}
-		if err := beginAdded(ctx, tx, r.Key, rows, stock.addition); err != nil {
+		if err := beginRows(ctx, tx, rows); err != nil || r.Units < 0 {
 			return err
 		}
-		if r.From != nil {
-			return moveReferenceStock(ctx, tx, r.Key, *r.From, stock.addition.InOldRow)
+
+		stock, reference, err := readStock(ctx, tx, r.Key)
+		if err != nil || !reference {
+			return err
 		}
-		if !stock.Reference || r.Units < 0 {
-			return nil
-		}
+
 		units := r.Units
 		if !slices.ContainsFunc(rows, transfer.Transfer.Open) { // recovered after a restore: the total may have been raised again
-			units = min(units, stock.Registered+units-stock.Total)
+			units = min(units, stock.Quota-stock.Row.Total)
 		}
 		return raiseReferenceStock(ctx, tx, r.Key, max(units, 0)) // last, because orders wait for this row
 	})
 }
 
-// BeginAutomaticCarry is [Store.BeginAdjustment] for the daemon's carry in shop.stock. It checks again under the lock that
-// the units need no count, since a payment may have taken the proven ones.
-func (s *Store) BeginAutomaticCarry(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer) error {
-	return s.beginCarry(ctx, r, rows, func(stock adjustable) error {
-		if !stock.addition.Automatic {
-			return ErrCorrectedMeanwhile
-		}
-		return nil
-	})
-}
+// readStock also reports whether the stock table is shop.stock.
+func readStock(ctx context.Context, tx pgx.Tx, v reservation.VersionID) (_ VersionStock, reference bool, _ error) {
+	if err := tx.QueryRow(ctx, referenceStock).Scan(&reference); err != nil {
+		return VersionStock{}, false, err
+	}
 
-// BeginProvenCarry is [Store.BeginAdjustment] for an operator who was not asked to count the goods. It returns [ErrNotReady]
-// unless cancelled orders still account for the units under the lock.
-func (s *Store) BeginProvenCarry(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer) error {
-	proven := func(c ledger.Carry) bool { return c.Version == *r.From && c.Unproven == 0 && c.Units >= r.Units }
-
-	return s.beginCarry(ctx, r, rows, func(stock adjustable) error {
-		if !slices.ContainsFunc(stock.carries, proven) {
-			return ErrNotReady
-		}
-		return nil
-	})
-}
-
-func (s *Store) beginCarry(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer, check func(adjustable) error) error {
-	return s.change(ctx, "carry the units of a rolled version", func(tx pgx.Tx) error {
-		if err := markAdjusted(ctx, tx, r.Key); err != nil {
-			return err
-		}
-		stock, err := checkAdjustment(ctx, batchTx{tx}, r, Backing{})
-		if err != nil {
-			return err
-		}
-		if err := check(stock); err != nil {
-			return err
-		}
-
-		if err := beginAdded(ctx, tx, r.Key, rows, stock.addition); err != nil {
-			return err
-		}
-		return moveReferenceStock(ctx, tx, r.Key, *r.From, stock.addition.InOldRow)
-	})
+	stocks, err := readStocks(ctx, tx, []reservation.VersionID{v})
+	return stocks[v], reference, err
 }
 
 // markAdjusted locks the version. The 0 keeps an older daemon from recounting it.
@@ -245,7 +107,16 @@ func markAdjusted(ctx context.Context, tx pgx.Tx, v reservation.VersionID) error
 	return err
 }
 
-func beginRow(ctx context.Context, tx pgx.Tx, t transfer.Transfer, fromVersion *int64) error {
+func beginRows(ctx context.Context, tx pgx.Tx, rows []transfer.Transfer) error {
+	for _, row := range rows {
+		if err := beginRow(ctx, tx, row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func beginRow(ctx context.Context, tx pgx.Tx, t transfer.Transfer) error {
 	booked := transfer.Supplied([]transfer.Transfer{t})
 	tag, err := tx.Exec(ctx, `UPDATE seckill.scope SET added = added + $5, withdrawn = withdrawn + $6
 		WHERE `+ofVersion+` AND bucket_id = $4 AND state IN ('ACTIVE', 'PAUSED') AND held_at IS NULL`, versionArgs(t.Key, t.Scope().Bucket, max(booked, 0), max(-booked, 0))...)
@@ -261,9 +132,6 @@ func beginRow(ctx context.Context, tx pgx.Tx, t transfer.Transfer, fromVersion *
 	detail := map[string]any{"units": t.Units(), "request_id": t.RequestID}
 	if t.Kind != "" {
 		detail["kind"] = t.Kind
-	}
-	if fromVersion != nil {
-		detail["from_version"] = *fromVersion
 	}
 	return addAudit(ctx, tx, AuditEntry{Actor: t.CreatedBy, Action: "supply_begun", Scope: t.Scope().Tag(), Subject: t.ID, Reason: t.Reason, Detail: detail})
 }
@@ -313,26 +181,30 @@ func (s *Store) BookWithdrawal(ctx context.Context, w transfer.Transfer, out int
 	})
 }
 
-// lowerTotal returns how many of the units are unsold in PostgreSQL, and takes those out of
-// shop.stock. An adopter lowers the total afterwards.
-func lowerTotal(ctx context.Context, tx pgx.Tx, w transfer.Transfer, units int64) (lowered int64, err error) {
-	stock, err := readShopStock(ctx, batchTx{tx}, w.Key)
-	switch {
-	case err != nil:
+// lowerTotal returns how many of the units no order has, and takes those out of shop.stock. An adopter lowers the total afterwards.
+func lowerTotal(ctx context.Context, tx pgx.Tx, w transfer.Transfer, units int64) (lowered int64, _ error) {
+	stock, reference, err := readStock(ctx, tx, w.Key)
+	if err != nil {
 		return 0, err
-	case stock.Reference:
-		var gone int64 // somebody else has taken them out of the total already
-		if stock.Visible {
-			gone = min(max(stock.Registered-stock.Total, 0), units)
-		}
-		if gone < units {
-			err = tx.QueryRow(ctx, `SELECT seckill.lower_reference_stock($1, $2)`, w.ID, units-gone).Scan(&lowered)
-		}
-		return gone + lowered, err
-	case !stock.Visible:
-		stock.Sold, err = ordersHoldingUnits(ctx, tx, w.Key)
 	}
-	return min(units, max(stock.Registered-stock.Sold, 0)), err
+	orders, err := ordersHoldingUnits(ctx, tx, w.Key)
+	if err != nil || !reference {
+		unsold := max(stock.Quota-orders, 0)
+		return min(units, unsold), err
+	}
+
+	// Somebody else may have taken units out of the total already. But beside withheld units the total must fall,
+	// or the rule would restore as many as are withdrawn.
+	var gone int64
+	if stock.HasRow && stock.Withheld <= 0 {
+		missing := max(stock.Quota-stock.Row.Total, 0)
+		gone = min(missing, units)
+	}
+
+	if gone < units {
+		err = tx.QueryRow(ctx, `SELECT seckill.lower_reference_stock($1, $2)`, w.ID, units-gone).Scan(&lowered)
+	}
+	return gone + lowered, err
 }
 
 func refundOf(w transfer.Transfer, units int64) transfer.Transfer {

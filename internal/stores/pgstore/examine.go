@@ -91,14 +91,24 @@ func (s *Store) knownBrokers(ctx context.Context) (map[string][]string, error) {
 
 func (s *Store) shopTotals(ctx context.Context) ([]servicehealth.ShopTotal, error) {
 	versions, err := s.AdjustedVersions(ctx)
+	if err != nil || len(versions) == 0 {
+		return nil, err
+	}
+
+	ids := make([]reservation.VersionID, len(versions))
+	for i, v := range versions {
+		ids[i] = v.VersionID
+	}
+	counted, err := s.CountedStocks(ctx, ids)
+
 	totals := make([]servicehealth.ShopTotal, len(versions))
 	for i, v := range versions {
-		stock, err := s.ShopStock(ctx, v.VersionID)
-		if err != nil {
-			return nil, err
+		totals[i].AdjustedVersion = v
+		if stock := counted[v.VersionID]; stock.Row != nil {
+			totals[i].Free = new(stock.Free())
+			totals[i].Surplus = stock.Surplus()
+			totals[i].HasCounter = !stock.Row.FreeOnly
 		}
-		v.Total = stock.Registered // withheld units are part of the shop's total
-		totals[i] = servicehealth.ShopTotal{AdjustedVersion: v, Visible: stock.Visible, InShop: stock.RowTotal, OfOthers: stock.OfOthers, Free: stock.Free}
 	}
 	return totals, err
 }

@@ -105,7 +105,6 @@ func (s *Store) examineStockView(ctx context.Context) servicehealth.View {
 	})
 
 	health := servicehealth.View{Scanned: scanned, FreeOnly: view.freeOnly, Err: failed("explain the query for a SKU's stock", err)}
-	health.IgnoresFree = view.hasFree && !view.freeOnly
 	if err == nil && view.freeOnly && view.versionType != 0 {
 		err = s.pool.QueryRow(ctx, `SELECT NOT `+viewReadsRegistry).Scan(&health.OwnVersions)
 		health.Err = failed("read the definition of seckill.stock_evidence", err)
@@ -124,7 +123,7 @@ func (s *Store) tryStockQueries(ctx context.Context) error {
 		return err
 	}
 
-	if _, err := s.WatchedCounters(ctx, versions); err != nil {
+	if _, err := s.Stocks(ctx, versions); err != nil {
 		return err
 	}
 

@@ -8,7 +8,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// KeptUnits is what a rolled version has kept: its units at the roll, with those that were carried since.
+// KeptUnits is what a rolled version has kept of its quota.
 type KeptUnits struct{ Version, Units int64 }
 
 // RolledInto returns the version that a roll has ended for each of the given ones, with the units that it has kept.

@@ -92,13 +92,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 		return s.NoteTransfers(ctx, []transfer.Change{{ID: "t1", From: transfer.Planned, To: transfer.Done}})
 	},
 	"BeginAdjustment": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
-		return s.BeginAdjustment(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil, pgstore.Backing{})
-	},
-	"BeginProvenCarry": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
-		return s.BeginProvenCarry(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil)
-	},
-	"BeginAutomaticCarry": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
-		return s.BeginAutomaticCarry(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil)
+		return s.BeginAdjustment(ctx, transfer.SupplyRequest{Key: scope.VersionID()}, nil)
 	},
 	"BookWithdrawal": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.BookWithdrawal(ctx, transfer.Transfer{ID: "w1", Key: scope.VersionID()}, 1)
@@ -155,9 +149,6 @@ var free = []string{
 	// The same, for many versions at once and without past sales.
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
-	// The layout of the shop's stock rows.
-	"ClearLayouts", "ClosingRows", "CountedOwnStockChains", "OwnStockChains", "PreparedRolls", "RecordLayouts", "StateLayout",
-
 	// Rebuilds, apart from their start.
 	"AwaitRepairLock", "ClaimsOutsideView", "SoldReservations", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuiltSince",
 
@@ -181,7 +172,7 @@ var free = []string{
 
 	// What the daemon has seen, for the status summary.
 	"IncidentsSince", "RecordIncident", "NoteBlockedReselling", "NoteWaits", "ObservedWaits", "Observations", "LastObservations",
-	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteGateways", "NoteStockImpact", "Pauses", "RowShares", "TakenOffSale",
+	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteGateways", "NoteStockImpact", "Pauses",
 
 	// Queues of RocketMQ.
 	"ExpectedQueues", "Brokers.Forget", "Brokers.Forgotten", "RecordQueues",
@@ -191,11 +182,10 @@ var free = []string{
 	"CompareIdentity", "Designate", "ExamineAuthority", "LastingLocks", "StandbyMissing", "IdentityChanged", "LiveScopes", "ReadLiveAuthorityRecords", "NewestFences", "ReadAuthorityRecords", "ReportOtherServer",
 
 	// What Redis should offer.
-	"Chain", "RestoreRoll", "RolledInto", "WatchedCounters", "Differences", "Doubts", "Indebted", "Leftovers", "Owed", "Recipients", "ShopCounters",
-	"ConfirmTakenUnits", "LeftBehind", "NoteTallies", "TakenUnasked", "Tally", "FreeStock", "SharingRow", "StockRows",
+	"CountedStocks", "FreeStock", "NoteTallies", "Owed", "Recipients", "RestoreRoll", "RolledInto", "StockRows", "Stocks", "Tally",
 
 	// The reference stock.
-	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock", "RollReferenceStock", "ShopStocks", "StockCaps",
+	"ClosedTotals", "CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock",
 
 	// Jobs, the lease and the mode.
 	"Jobs.Control", "Registry.Revision", "Registry.ActivityRevisions", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LastCompleteStart", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
@@ -227,7 +217,7 @@ var free = []string{
 	"CancelTransfer", "OpenTransfers", "Transfer", "Transfers",
 
 	// Reads for returns and stock adjustments.
-	"CancelledLines", "CheckAdjustment", "LockAdjustment", "ReturnUse", "ShopStock", "AdjustedUnits", "AdjustedVersions",
+	"CancelledLines", "CheckAdjustment", "LockAdjustment", "ReturnUse", "AdjustedUnits", "AdjustedVersions",
 	"RecentLatePayments", "Returned", "VersionsWithWaitingOrders",
 
 	// Records kept for operators.

@@ -47,8 +47,6 @@ type SaleImpact struct {
 	Lasted  time.Duration         `json:"lasted"`
 	Overdue bool                  `json:"overdue"` // of an unwatched version: its reservations need a daemon
 	Expired int64                 `json:"expired"` // of unsold units: the overdue reservations
-
-	Leftover int64 `json:"leftover,omitempty"` // of unsold units: those in rolled versions
 }
 
 // Evictions are the keys that Redis has removed for want of memory.
@@ -163,24 +161,6 @@ func (s *Store) observationsWithin(ctx context.Context, age time.Duration) (o Ob
 		})
 	}
 	return o, failed("read what the daemon has seen", err)
-}
-
-// TakenOffSale returns how many units the daemon has withheld from each version, or taken out to follow the shop's
-// total, and has not put back. It mostly finds nothing.
-func (s *Store) TakenOffSale(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]int64, error) {
-	taken := map[reservation.VersionID]int64{}
-	rows, err := s.pool.Query(ctx, `
-		SELECT v.place, greatest(-sum(sign(amount) * booked), 0)::bigint
-		FROM `+versionsInOrder+` JOIN seckill.stock_supply USING (activity_id, sku_id, activity_version)
-		WHERE kind IN ('withheld', 'followed') AND state <> 'CANCELLED' GROUP BY v.place`, versionColumns(versions)...)
-	if err == nil {
-		var place, units int64
-		_, err = pgx.ForEachRow(rows, []any{&place, &units}, func() error {
-			taken[versions[place-1]] = units
-			return nil
-		})
-	}
-	return taken, failed("read the units that were taken off sale", err)
 }
 
 // CountOrders counts the orders of each version by bucket, with those of its SKU that name no version.

@@ -239,6 +239,6 @@ func (f *frozenOrders) SoldEach(ctx context.Context, of []stockcount.OrderWalk) 
 	}
 
 	counters, err = forEach(ctx, f.tx.runBatch, of, f.stock.soldSQL(),
-		func(w stockcount.OrderWalk) []any { return []any{w.ActivityID, w.SKUID, w.Since} }, pgx.RowToStructByPos[stockcount.SoldCounter])
+		func(w stockcount.OrderWalk) []any { return []any{w.ActivityID, w.SKUID, w.Since} }, f.stock.scanSold)
 	return counters, failed(action, err)
 }

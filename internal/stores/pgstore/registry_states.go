@@ -202,16 +202,12 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]s
 		)
 		SELECT EXISTS (SELECT FROM seckill.accepted_difference),
 		       k.activity_id, k.sku_id, k.newest, k.since, s.activity_version, s.allocated, s.buckets, s.starts_at, s.ends_at,
-		       s.sold_difference, s.withheld, s.total_offset, s.bookings, s.followed, s.still_written_off, s.repaid_in_row, s.gave, s.left_out,
-		       s.next, s.kept, s.layout, s.served_earlier, `+bucketColumns+`
+		       s.imported, s.withheld, least(s.taken_unasked, greatest(s.withheld, 0)), s.bookings, s.next, s.kept, s.served_earlier, `+bucketColumns+`
 		FROM chosen AS k CROSS JOIN LATERAL (
-			SELECT s.*, coalesce(a.allocated, a.total) AS allocated, a.buckets, a.sold_difference, a.bookings,
-			       t.withheld, t.followed, `+writtenOff+` AS still_written_off, t.repaid_in_row,
-			       `+gaveSinceRoll+` AS gave, a.left_out, a.withheld + a.total_offset - t.withheld AS total_offset,
-			       coalesce(a.successor, 0) AS next, `+keptByRoll+` AS kept, `+recordedLayout+` AS layout, `+rowServedEarlier+` AS served_earlier
+			SELECT s.*, coalesce(a.allocated, a.total) AS allocated, a.buckets, `+withheldOfVersion+` AS withheld, a.taken_unasked, a.bookings,
+			       coalesce(a.successor, 0) AS next, `+keptByRoll+` AS kept, `+rowServedEarlier+` AS served_earlier
 			FROM seckill.scope AS s CROSS JOIN LATERAL (SELECT * FROM seckill.scope_allocation
 				WHERE (activity_id, sku_id, activity_version) = (s.activity_id, s.sku_id, s.activity_version) OFFSET 0) AS a
-			CROSS JOIN LATERAL (`+takenOut+`) AS t
 			WHERE s.activity_id = k.activity_id AND s.sku_id = k.sku_id AND s.activity_version >= coalesce(k.since, 0) OFFSET 0) AS s
 		ORDER BY k.activity_id, k.sku_id, s.activity_version, s.bucket_id`, args...)
 	if err != nil {
@@ -223,11 +219,9 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]s
 	var anyAccepted bool
 	var v stockcount.Version
 	var b reservation.Bucket
-	journal := &v.Journal
 	_, err = pgx.ForEachRow(rows, []any{
 		&anyAccepted, &sku.ActivityID, &sku.SKUID, &sku.Newest, &since, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt,
-		&v.Booked.Difference, &v.Booked.Withheld, &v.Booked.Offset, &v.Booked.Revision, &v.Booked.Followed,
-		&journal.WrittenOff, &journal.RepaidInRow, &journal.Gave, &journal.LeftOut, &v.Successor, &v.Kept, &v.Layout, &v.RowServedEarlier,
+		&v.Imported, &v.Withheld, &v.Unasked, &v.Revision, &v.Successor, &v.Kept, &v.RowServedEarlier,
 		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied,
 	}, func() error {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != sku.ActivityID || skus[n-1].SKUID != sku.SKUID {

@@ -68,19 +68,21 @@ type ReturnUse struct {
 	Noted  int64    // distinct reservations in the window, since the last halt was lifted
 	Again  []string // those of the given ids that are among them
 	Halted bool     // a task return_storm is open
+	Lifted []string // the causes of those that were decided in the window
 }
 
 // ReturnUse counts the entries of [Store.NoteReselling], so that a restart gives no new budget.
 func (s *Store) ReturnUse(ctx context.Context, scope reservation.Scope, window time.Duration, ids []string) (ReturnUse, error) {
 	var use ReturnUse
 	err := s.pool.QueryRow(ctx, `
-		WITH storm AS (SELECT state, decided_at FROM seckill.manual_task WHERE kind = $4 AND scope = $1),
+		WITH storm AS (SELECT state, decided_at, cause FROM seckill.manual_task WHERE kind = $4 AND scope = $1),
 		noted AS (
 			SELECT DISTINCT jsonb_array_elements_text(detail -> 'reservations') AS id FROM seckill.audit_log
 			WHERE action = 'return' AND scope = $1 AND at > greatest(now() - $2 * interval '1 microsecond',
 				(SELECT max(decided_at) FROM storm WHERE state IN ('rejected', 'resolved') AND decided_at <= now())))
 		SELECT (SELECT count(*) FROM noted), ARRAY(SELECT id FROM noted INTERSECT SELECT unnest($3::text[])),
-		       EXISTS (SELECT FROM storm WHERE state IN ('open', 'approved'))`,
-		scope.Tag(), window.Microseconds(), ids, reservation.TaskReturnStorm).Scan(&use.Noted, &use.Again, &use.Halted)
+		       EXISTS (SELECT FROM storm WHERE state IN ('open', 'approved')),
+		       ARRAY(SELECT cause FROM storm WHERE state IN ('rejected', 'resolved') AND decided_at > now() - $2 * interval '1 microsecond')`,
+		scope.Tag(), window.Microseconds(), ids, reservation.TaskReturnStorm).Scan(&use.Noted, &use.Again, &use.Halted, &use.Lifted)
 	return use, failed("count the returns of the window", err)
 }

@@ -18,18 +18,12 @@ type RollStep struct {
 	reservation.VersionID        // the version that ends
 	To                    int64  // the one that begins
 	Flags                 string // see [RegisteredScope].RollFlags
-	// ClosingRow is what the stock view shows of the closed version, where the stock table is an adopter's.
-	ClosingRow *ledger.Row
-	// Registration describes the new version when so many units are left.
-	Registration func(left int64) (reservation.Version, []reservation.Bucket)
-}
+	// Registration describes the new version with that quota.
+	Registration func(quota int64) (reservation.Version, []reservation.Bucket)
 
-// Rolled is what became of a [RollStep].
-type Rolled struct {
-	Sold int64 // units of the old version that are sold
-	Left int64 // units of the new version
-	// Doubtful is the free units of the old row that stay off sale, because late payments may have used them.
-	Doubtful int64
+	// These are known once the old version is closed.
+	Closed ledger.Version // its orders and its stock row
+	Quota  int64          // of the new version
 }
 
 // ErrRolling means that a roll, a stock adjustment or a rescheduling of the activity is under way.
@@ -115,13 +109,13 @@ func (s Registry) CallOffRolls(ctx context.Context, versions []reservation.Versi
 	})
 }
 
-// tryStock tries rollStock in a savepoint, so that it locks one SKU's stock at a time.
+// tryStock tries [moveQuotas] in a savepoint, so that it locks one SKU's stock at a time.
 func tryStock(ctx context.Context, tx pgx.Tx, step RollStep) error {
 	trial, err := tx.Begin(ctx)
 	if err != nil {
 		return err
 	}
-	_, err = rollStock(ctx, trial, []RollStep{step}, "", "")
+	_, err = moveQuotas(ctx, trial, []RollStep{step}, "", "")
 	return errors.Join(err, trial.Rollback(ctx))
 }
 
@@ -129,13 +123,7 @@ func tryStock(ctx context.Context, tx pgx.Tx, step RollStep) error {
 // queued, and share their round trips.
 type rolling struct {
 	RollStep
-	Rolled
-	moved       bool  // the successor had its units before
-	total       int64 // of the old row of shop.stock, before the roll
-	registered  int64 // what that total should be
-	repaidInRow int64 // see [ledger.Version].RepaidInRow
-	rolledInto  bool  // an earlier roll has opened the old version
-	parts       ledger.Split
+	moved bool // the successor had its units before
 }
 
 // read makes the errors of a queued query name the SKU.
@@ -175,7 +163,7 @@ func (r *rolling) queueLock(batch *pgx.Batch) {
 			case otherVersion || *successor != r.To || r.moved != (units != nil):
 				return ErrRolledMeanwhile
 			case r.moved:
-				r.Left = *units
+				r.Quota = *units
 			case openAdjustment != nil:
 				return fmt.Errorf("%w: see `reconciler transfer show %s`, then roll again", ErrAdjustmentOpen, *openAdjustment)
 			}
@@ -183,171 +171,125 @@ func (r *rolling) queueLock(batch *pgx.Batch) {
 		})
 }
 
-// queueMoved notes that the successor has its units, and describes it.
-func (r *rolling) queueMoved(batch *pgx.Batch) Registration {
-	batch.Queue(`UPDATE seckill.scope_allocation SET moved_at = clock_timestamp(), roll_flags = NULL WHERE `+ofVersion, versionArgs(r.VersionID)...)
-	version, buckets := r.Registration(r.Left)
-	return Registration{Version: version, Buckets: buckets}
-}
-
-// RegisterSuccessors registers the new versions where the stock table is an adopter's, all or none. left has the units
-// for each step. It returns those that each got: a version that is registered already keeps its own. Errors: [ErrRolledMeanwhile].
-func (s Registry) RegisterSuccessors(ctx context.Context, steps []RollStep, left []int64, actor string) ([]int64, error) {
-	units := make([]int64, len(steps))
-	err := s.write(ctx, "register the new version", func(tx pgx.Tx) error {
-		var reads, writes pgx.Batch
-		all := make([]rolling, len(steps))
-		for i, step := range steps {
-			all[i].RollStep, all[i].Left = step, left[i]
-			all[i].queueLock(&reads)
-		}
-		if err := tx.SendBatch(ctx, &reads).Close(); err != nil {
-			return err
-		}
-		var next []Registration
-		for i, r := range all {
-			if units[i] = r.Left; r.moved {
-				continue
-			}
-			if row := r.ClosingRow; row != nil {
-				writes.Queue(`UPDATE seckill.scope_allocation SET closed_total = $4, closed_sold = $5 WHERE `+ofVersion, versionArgs(r.VersionID, row.Total, row.Sold)...)
-			}
-			next = append(next, r.queueMoved(&writes))
-		}
-		if err := tx.SendBatch(ctx, &writes).Close(); err != nil {
-			return err
-		}
-		return registerVersions(ctx, tx, next, actor)
-	})
-	return units, err
-}
-
-// RollReferenceStock moves the unsold units to the new versions, in shop.stock and the registry,
-// in one transaction. The old total becomes what was sold, so late orders find no stock. It can be
-// repeated.
-func (s *Store) RollReferenceStock(ctx context.Context, steps []RollStep, actor, reason string) (all []Rolled, err error) {
-	err = s.write(ctx, "roll the stock", func(tx pgx.Tx) error {
-		all, err = rollStock(ctx, tx, steps, actor, reason)
+// RegisterSuccessors gives each new version its quota, and leaves the old one the rest, all or none. With shop.stock it
+// divides the row too. It returns the quotas: a version that is registered already keeps its own. Errors: [ErrRolledMeanwhile].
+func (s Registry) RegisterSuccessors(ctx context.Context, steps []RollStep, actor, reason string) (quotas []int64, err error) {
+	err = s.write(ctx, "register the new version", func(tx pgx.Tx) error {
+		quotas, err = moveQuotas(ctx, tx, steps, actor, reason)
 		return err
 	})
-	return all, err
+	return quotas, err
 }
 
-func rollStock(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason string) ([]Rolled, error) {
-	var reads, writes, doubts pgx.Batch
+func moveQuotas(ctx context.Context, tx pgx.Tx, steps []RollStep, actor, reason string) ([]int64, error) {
+	var reference bool
+	if err := tx.QueryRow(ctx, referenceStock).Scan(&reference); err != nil {
+		return nil, err
+	}
+
+	var reads, writes pgx.Batch
 	all := make([]rolling, len(steps))
 	for i, step := range steps {
 		all[i].RollStep = step
 		all[i].queueLock(&reads)
-		all[i].queueStock(&reads)
+		if reference {
+			all[i].queueReferenceRow(&reads)
+		}
 	}
 	if err := tx.SendBatch(ctx, &reads).Close(); err != nil {
 		return nil, err
 	}
-	chains, err := chainsOf(ctx, batchTx{tx}, withPredecessors(all), anyChain)
-	if err != nil {
-		return nil, err
-	}
-	rolled := make([]Rolled, len(steps))
+
+	quotas := make([]int64, len(steps))
 	var next []Registration
 	var entries []AuditEntry
 	for i, r := range all {
-		r.split(chains[r.VersionID])
-		if rolled[i] = r.Rolled; r.moved {
+		quotas[i] = r.Quota
+		if r.moved {
 			continue
 		}
-		r.queueMove(&writes)
-		r.queueRepaidInRow(&doubts)
+
+		if reference {
+			r.queueReferenceTotals(&writes)
+		}
 		next = append(next, r.queueMoved(&writes))
 		entries = append(entries, AuditEntry{
 			Actor: actor, Action: "version_rolled", Reason: reason, Subject: r.String(),
-			Detail: map[string]any{"to": r.To, "total_before": r.total, "sold": r.Sold, "left": r.Left, "doubtful": r.Doubtful},
+			Detail: map[string]any{"to": r.To, "total_before": r.Closed.Quota, "sold": r.Closed.Standing(), "left": r.Quota},
 		})
 	}
+
 	if err := tx.SendBatch(ctx, &writes).Close(); err != nil {
 		return nil, err
 	}
 	if err := registerVersions(ctx, tx, next, actor); err != nil {
 		return nil, err
 	}
-	if doubts.Len() > 0 {
-		if err := tx.SendBatch(ctx, &doubts).Close(); err != nil {
-			return nil, err
-		}
-	}
-	return rolled, addAudit(ctx, tx, entries...)
+	return quotas, addAudit(ctx, tx, entries...)
 }
 
-// queueStock locks and reads the old version's row of shop.stock, so that no order comes in between. It refuses a
-// counter of sold units that is below the active orders: the difference to the total would be sold again.
-func (r *rolling) queueStock(batch *pgx.Batch) {
-	var active int64
-	r.read(batch.Queue(`SELECT `+registeredTotal+`, (SELECT repaid_in_row FROM (`+takenOut+`) AS t), left_out,
-		coalesce((SELECT successor = $3 FROM seckill.scope_allocation
-		          WHERE activity_id = $1 AND sku_id = $2 AND activity_version < $3 ORDER BY activity_version DESC LIMIT 1), false)
-		FROM seckill.scope_allocation AS a WHERE `+ofVersion,
-		versionArgs(r.VersionID)...), func(row pgx.Row) error { return row.Scan(&r.registered, &r.repaidInRow, &r.Doubtful, &r.rolledInto) })
+// queueMoved records what the old version keeps, and describes its successor. It also stores the old row, so that a
+// later run prints the same totals when the shop has begun to write them.
+func (r *rolling) queueMoved(batch *pgx.Batch) Registration {
+	var total, sold *int64
+	if row := r.Closed.Row; row != nil && !row.FreeOnly {
+		total = &row.Total
+		sold = &row.Sold
+	}
+
+	batch.Queue(`UPDATE seckill.scope_allocation AS a SET kept = greatest(0, (`+quotaOfVersion+`) - $4::bigint),
+		closed_total = $5, closed_sold = $6, moved_at = clock_timestamp(), roll_flags = NULL WHERE `+ofVersion,
+		versionArgs(r.VersionID, r.Quota, total, sold)...)
+
+	version, buckets := r.Registration(r.Quota)
+	return Registration{Version: version, Buckets: buckets}
+}
+
+// queueReferenceRow locks and reads the old version's row of shop.stock, so that no late payment comes in between.
+func (r *rolling) queueReferenceRow(batch *pgx.Batch) {
 	r.read(batch.Queue(`SELECT total, sold FROM shop.stock WHERE `+ofVersion+` FOR UPDATE`, versionArgs(r.VersionID)...), func(row pgx.Row) error {
-		if err := row.Scan(&r.total, &r.Sold); !errors.Is(err, pgx.ErrNoRows) {
+		r.Closed.Row = &ledger.Row{}
+
+		err := row.Scan(&r.Closed.Row.Total, &r.Closed.Row.Sold)
+		switch {
+		case !errors.Is(err, pgx.ErrNoRows):
 			return err
+		case r.moved:
+			return nil
+		default:
+			return ErrNoStockRow
 		}
-		return ErrNoStockRow
-	})
-	// Unlike countSQL, this includes orders without a reservation, since they use the row's units too.
-	r.read(batch.Queue(`SELECT count(*) FROM seckill.order_evidence
-		WHERE activity_id = $1 AND sku_id = $2 AND `+ofVersionOrNone("$3")+` AND active IS NOT FALSE`, versionArgs(r.VersionID)...), func(row pgx.Row) error {
-		if err := row.Scan(&active); err != nil || r.moved {
-			return err
-		}
-		if active > r.Sold {
-			return fmt.Errorf("shop.stock has sold %d, and there are %d orders: put the counter right first (sold_mismatch in `reconciler reconcile`)", r.Sold, active)
-		}
-		return nil
 	})
 }
 
-// withPredecessors names the versions whose split depends on the orders of their chain.
-func withPredecessors(all []rolling) (versions []reservation.VersionID) {
-	for _, r := range all {
-		if !r.moved && r.rolledInto {
-			versions = append(versions, r.VersionID)
-		}
-	}
-	return versions
-}
+// queueReferenceTotals does for shop.stock what any other shop with a row per version does itself.
+func (r *rolling) queueReferenceTotals(batch *pgx.Batch) {
+	totals := r.Closed.Totals(r.Quota)
 
-// split divides the old row, unless its units have moved. joined is its chain, if it has one.
-func (r *rolling) split(joined ledger.Chain) {
-	if r.moved {
-		return
-	}
-	if joined == nil {
-		joined = ledger.Chain{{RepaidInRow: r.repaidInRow}}
-	}
-
-	r.parts = joined.Split(ledger.Row{Total: r.total, Sold: r.Sold}, r.registered)
-	r.Left = r.parts.OnSale
-	r.Doubtful = r.parts.Doubtful
-}
-
-// queueRepaidInRow passes [ledger.Split].RepaidInRow to the registered successor. Its journal has no repayment yet, so
-// [takenOut] finds those units if repaid_from_row starts below zero.
-func (r *rolling) queueRepaidInRow(batch *pgx.Batch) {
-	if r.parts.RepaidInRow > 0 {
-		batch.Queue(`UPDATE seckill.scope_allocation SET repaid_from_row = $4 WHERE `+ofVersion, r.ActivityID, r.SKUID, r.To, -r.parts.RepaidInRow)
-	}
-}
-
-// queueMove caps the old row of shop.stock, and gives a new one what is left.
-func (r *rolling) queueMove(batch *pgx.Batch) {
-	batch.Queue(`UPDATE shop.stock SET total = sold WHERE `+ofVersion, versionArgs(r.VersionID)...)
+	batch.Queue(`UPDATE shop.stock SET total = $4 WHERE `+ofVersion, versionArgs(r.VersionID, totals.Old)...)
 	batch.Queue(`INSERT INTO shop.stock (activity_id, sku_id, activity_version, total) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING`,
-		r.ActivityID, r.SKUID, r.To, r.parts.Total).Exec(func(inserted pgconn.CommandTag) error {
+		r.ActivityID, r.SKUID, r.To, totals.New).Exec(func(inserted pgconn.CommandTag) error {
 		if inserted.RowsAffected() == 0 {
 			return r.named(errors.New("the new version already has stock, but is not registered"))
 		}
 		return nil
 	})
-	batch.Queue(`UPDATE seckill.scope_allocation SET kept = $4, left_out = $5, stock_layout = 'separate' WHERE `+ofVersion,
-		versionArgs(r.VersionID, r.parts.Kept, r.Doubtful)...)
+}
+
+// ClosedTotals returns the totals that the stock rows of rolled versions had at their roll. It omits those without a counter.
+func (s Registry) ClosedTotals(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]int64, error) {
+	totals := map[reservation.VersionID]int64{}
+
+	_, err := collect(ctx, s, "read the stock rows of the roll", func(row pgx.CollectableRow) (total int64, err error) {
+		var place int
+		if err = row.Scan(&place, &total); err == nil {
+			totals[versions[place-1]] = total
+		}
+		return total, err
+	}, `SELECT v.place, a.closed_total FROM `+versionsInOrder+` CROSS JOIN LATERAL (
+		SELECT closed_total FROM seckill.scope_allocation
+		WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
+		WHERE a.closed_total IS NOT NULL`, versionColumns(versions)...)
+
+	return totals, err
 }

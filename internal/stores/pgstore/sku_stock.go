@@ -7,7 +7,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -17,26 +16,18 @@ type SKUStock struct {
 	Scopes      []RegisteredScope
 	Adjustments []Adjustment // the oldest first
 	Moving      []int64      // the versions that have an unfinished stock adjustment or transfer
-	// Kept is what each rolled version has kept: its units at the roll, with those that were carried since. It is known
-	// only if the roll split a row of shop.stock, or the shop's own tool made the successor.
-	Kept  map[int64]int64
-	Rolls map[int64]RollRecord // by rolled version
+	// Kept is the quota that each rolled version has kept. It is read only where a successor may have got more than the
+	// rest: with shop.stock, or if the shop's own tool made it.
+	Kept map[int64]int64
 
-	RowServedEarlier map[int64]bool // see [ledger.Version]; read only where there are stock adjustments
-	ShowsFree        bool           // the stock view shows only the free units; likewise
-}
-
-// RollRecord is what a roll has recorded of the shop's own stock table.
-type RollRecord struct {
-	Layout     ledger.Layout
-	ClosingRow *ledger.Row // what the stock view showed when the version closed, or nil
+	RowServedEarlier map[int64]bool // see [stockcount.Version]; read only for versions with stock adjustments
 }
 
 // Adjustment is one stock adjustment by an operator, or the sum of alike ones that keep Redis in line with the shop.
 type Adjustment struct {
 	Version       int64
 	Kind          transfer.SupplyKind
-	From          int64 // the rolled version that carried units came from
+	From          int64 // the rolled version that stored carried units came from
 	Units         int64 // below zero for a withdrawal
 	Actor, Reason string
 	At            time.Time // of the last
@@ -54,7 +45,7 @@ func (s SaleReports) StockOfSKUs(ctx context.Context, activityID string, skuIDs 
 			return err
 		}
 		stocks = StocksOf(slices.Concat(scopes...))
-		return readStocks(ctx, run, stocks, true)
+		return readSKUStocks(ctx, run, stocks, true)
 	})
 	return stocks, failed("read the stock of activity "+activityID, err)
 }
@@ -63,7 +54,7 @@ func (s SaleReports) StockOfSKUs(ctx context.Context, activityID string, skuIDs 
 // trip, or none if nothing was rolled or adjusted.
 func (s *Store) StockOfScopes(ctx context.Context, scopes []RegisteredScope) ([]SKUStock, error) {
 	stocks := StocksOf(scopes)
-	return stocks, failed("read the stock adjustments", readStocks(ctx, s.runBatch, stocks, false))
+	return stocks, failed("read the stock adjustments", readSKUStocks(ctx, s.runBatch, stocks, false))
 }
 
 // StocksOf groups buckets, which are in the registry's order, by their SKU.
@@ -84,9 +75,9 @@ func SplitScopes[K comparable](all []RegisteredScope, key func(reservation.Scope
 	return parts
 }
 
-// readStocks completes the stocks, with one statement of each kind for all of them.
-func readStocks(ctx context.Context, run func(context.Context, *pgx.Batch) error, stocks []SKUStock, withMoving bool) error {
-	var rolled, mayMove, rolledOrAdjusted []reservation.VersionID
+// readSKUStocks completes the stocks, with one statement of each kind for all of them.
+func readSKUStocks(ctx context.Context, run func(context.Context, *pgx.Batch) error, stocks []SKUStock, withMoving bool) error {
+	var rolled, mayMove, adjustedVersions []reservation.VersionID
 	var adjusted []RegisteredScope
 	owners := map[reservation.VersionID]*SKUStock{}
 	for i := range stocks {
@@ -99,9 +90,7 @@ func readStocks(ctx context.Context, run func(context.Context, *pgx.Batch) error
 			changed := slices.ContainsFunc(buckets, func(r RegisteredScope) bool { return r.Added+r.Withdrawn > 0 })
 			if changed {
 				adjusted = append(adjusted, buckets...)
-			}
-			if changed || buckets[0].Moved {
-				rolledOrAdjusted = append(rolledOrAdjusted, id)
+				adjustedVersions = append(adjustedVersions, id)
 			}
 			if withMoving && (changed || len(buckets) > 1) {
 				mayMove = append(mayMove, id)
@@ -111,15 +100,13 @@ func readStocks(ctx context.Context, run func(context.Context, *pgx.Batch) error
 	var batch pgx.Batch
 	if rolled != nil {
 		queueKept(&batch, rolled, owners)
-		queueRolls(&batch, rolled, owners)
 	}
 	if mayMove != nil {
 		queueMoving(&batch, mayMove, owners)
 	}
 	if adjusted != nil {
 		queueAdjustments(&batch, adjusted, owners)
-		queueRowServedEarlier(&batch, rolledOrAdjusted, owners)
-		queueShowsFree(&batch, stocks)
+		queueRowServedEarlier(&batch, adjustedVersions, owners)
 	}
 	if batch.Len() == 0 {
 		return nil
@@ -162,37 +149,6 @@ func queueRowServedEarlier(batch *pgx.Batch, versions []reservation.VersionID, o
 			owners[v].RowServedEarlier = map[int64]bool{}
 		}
 		owners[v].RowServedEarlier[v.Version] = true
-	})
-}
-
-func queueShowsFree(batch *pgx.Batch, stocks []SKUStock) {
-	var showsFree bool
-	eachRow(batch.Queue(`SELECT `+viewShowsFree), []any{&showsFree}, func() {
-		for i := range stocks {
-			stocks[i].ShowsFree = showsFree
-		}
-	})
-}
-
-func queueRolls(batch *pgx.Batch, versions []reservation.VersionID, owners map[reservation.VersionID]*SKUStock) {
-	queued := batch.Queue(`SELECT v.place, coalesce(a.stock_layout, ''), a.closed_total, a.closed_sold FROM `+versionsInOrder+`
-		CROSS JOIN LATERAL (SELECT stock_layout, closed_total, closed_sold FROM seckill.scope_allocation
-			WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a`, versionColumns(versions)...)
-
-	var place int64
-	var layout ledger.Layout
-	var total, sold *int64
-	eachRow(queued, []any{&place, &layout, &total, &sold}, func() {
-		roll := RollRecord{Layout: layout}
-		if total != nil && sold != nil {
-			roll.ClosingRow = &ledger.Row{Total: *total, Sold: *sold}
-		}
-
-		v := versions[place-1]
-		if owners[v].Rolls == nil {
-			owners[v].Rolls = map[int64]RollRecord{}
-		}
-		owners[v].Rolls[v.Version] = roll
 	})
 }
 

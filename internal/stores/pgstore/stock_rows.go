@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -14,12 +13,11 @@ import (
 //
 //  1. The row that the view shows under the version itself.
 //  2. The SKU's only row, if the view takes its version from the registry. That row serves every version, even one that is yet to be created.
-//  3. A row under another version that rolls have joined to this one, if [ledger.Chain.RowOf] finds that they share it.
 
 // StockRow is a row of the stock view. Several rows with the same ids count as one.
 type StockRow struct {
 	ShownUnder reservation.VersionID
-	Free       int64 // total minus sold, whatever the orders say
+	Free       int64 // whatever the orders say
 }
 
 // StockRows is what the stock view shows for some versions. It is zero without that view.
@@ -28,7 +26,7 @@ type StockRows struct {
 	Serving map[reservation.VersionID]StockRow // lacks the versions that no row serves
 }
 
-// StockRows finds the row that serves each version. It counts orders only for a version that needs the third step.
+// StockRows finds the row that serves each version.
 func (s *Store) StockRows(ctx context.Context, versions []reservation.VersionID) (StockRows, error) {
 	const action = "list the rows of seckill.stock_evidence"
 
@@ -50,29 +48,14 @@ func (s *Store) StockRows(ctx context.Context, versions []reservation.VersionID)
 		bySKU[[2]string{row.ShownUnder.ActivityID, row.ShownUnder.SKUID}] = row
 	}
 
-	var mayShare []reservation.VersionID
 	for _, v := range versions {
-		own, hasOwn := byVersion[v]
-		other, hasOther := bySKU[[2]string{v.ActivityID, v.SKUID}]
-
-		switch {
-		case hasOwn:
+		if own, hasOwn := byVersion[v]; hasOwn {
 			rows.Serving[v] = own
-		case other.servesAllVersions:
+		} else if other := bySKU[[2]string{v.ActivityID, v.SKUID}]; other.servesAllVersions {
 			rows.Serving[v] = other.StockRow
-		case hasOther:
-			mayShare = append(mayShare, v)
 		}
 	}
-
-	chains, err := chainsOf(ctx, s.pool, mayShare, ledger.Chain.MayShareRow)
-	for v, joined := range chains {
-		if number, found := joined.RowOf(v.Version); found {
-			rows.Serving[v] = byVersion[reservation.VersionID{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: number}]
-		}
-	}
-
-	return rows, failed("count the orders of rolled versions", err)
+	return rows, nil
 }
 
 // shownRow is a row as [stockView.rowsOfActivities] has read it.
@@ -105,24 +88,8 @@ func (v stockView) rowsOfActivities(ctx context.Context, db querier, versions []
 
 	return query(ctx, db, scan, `
 		SELECT activity_id COLLATE "C", sku_id COLLATE "C", coalesce(version, -1), serves_all, floor(sum(free))::bigint FROM (
-			SELECT activity_id, sku_id, activity_version::bigint AS version, `+servesAllVersions+` AS serves_all, total - sold AS free
+			SELECT activity_id, sku_id, activity_version::bigint AS version, `+servesAllVersions+` AS serves_all, free
 			FROM `+v.where(v.activity.equalsAny("$1::text[]"))+` AS e
-			WHERE (sku_id, total, sold) IS NOT NULL) AS shown
+			WHERE (sku_id, free) IS NOT NULL) AS shown
 		WHERE version IS NOT NULL OR serves_all GROUP BY 1, 2, 3, 4`, slices.Compact(activities))
-}
-
-// SharingRow returns v, and the versions that rolls have joined to it if they all deduct from one row.
-func (s *Store) SharingRow(ctx context.Context, v reservation.VersionID) ([]reservation.VersionID, error) {
-	chains, err := chainsOf(ctx, s.pool, []reservation.VersionID{v}, ledger.Chain.MayShareRow)
-	joined := chains[v]
-	if err != nil || !joined.SharesRow() {
-		return []reservation.VersionID{v}, failed("count the orders of rolled versions", err)
-	}
-
-	versions := make([]reservation.VersionID, len(joined))
-	for i, version := range joined {
-		versions[i] = reservation.VersionID{ActivityID: v.ActivityID, SKUID: v.SKUID, Version: version.Number}
-	}
-
-	return versions, nil
 }

@@ -3,10 +3,11 @@ package pgstore
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 )
 
 // stockView writes the SQL that reads seckill.stock_evidence. The shop creates that view over its own columns and may
@@ -15,7 +16,7 @@ type stockView struct {
 	exists        bool
 	activity, sku idColumn
 	versionType   uint32 // 0: it has no such column
-	freeOnly      bool   // it shows free instead of total and sold
+	freeOnly      bool   // it shows free, and no counter
 	hasFree       bool
 }
 
@@ -29,9 +30,8 @@ const stockColumnsSQL = `
 	SELECT name::text, type, format_type(type, NULL) = 'citext' FROM c
 	WHERE (SELECT typtype FROM pg_type WHERE oid = c.type) <> 'd'`
 
-// viewShowsFree is [stockView].freeOnly in SQL.
-const viewShowsFree = `(SELECT coalesce(bool_or(attname = 'free'), false) AND count(*) < 3 FROM pg_attribute
-	WHERE attrelid = to_regclass('seckill.stock_evidence') AND attname IN ('free', 'total', 'sold'))`
+// viewShowsFree is [stockView].hasFree in SQL.
+const viewShowsFree = `EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass('seckill.stock_evidence') AND attname = 'free')`
 
 // viewFollowsRegistry is true if the stock view's version comes from the registry, as in the manual's views. The shop's
 // table then has one row for each SKU, whatever its versions.
@@ -42,7 +42,7 @@ const viewReadsRegistry = `EXISTS (SELECT FROM pg_depend
 	AND objid = (SELECT oid FROM pg_rewrite WHERE ev_class = to_regclass('seckill.stock_evidence') AND rulename = '_RETURN')
 	AND refobjid IN ('seckill.scope_allocation'::regclass, 'seckill.scope'::regclass))`
 
-// rowServedEarlier is [ledger.Version].RowServedEarlier of the version a.
+// rowServedEarlier is [stockcount.Version].RowServedEarlier of the version a.
 const rowServedEarlier = `(` + viewFollowsRegistry + ` AND a.activity_version >
 	(SELECT min(activity_version) FROM seckill.scope_allocation WHERE (activity_id, sku_id) = (a.activity_id, a.sku_id)))`
 
@@ -74,7 +74,7 @@ func describeStockView(ctx context.Context, db querier) (stockView, error) {
 	return view, err
 }
 
-// ShowsOnlyFree tells the two forms of a stock view apart. One that has total and sold keeps their meaning, whatever else it shows.
+// ShowsOnlyFree reports whether a stock view shows its free units without a counter of total and sold ones.
 func ShowsOnlyFree(hasColumn func(name string) bool) bool {
 	hasCounter := hasColumn("total") && hasColumn("sold")
 
@@ -91,36 +91,70 @@ func (v stockView) ofVersion() string {
 	return v.ofSKU("$1::text", "$2::text") + ` AS e WHERE activity_version = $3::bigint`
 }
 
-// where is a subquery for some rows, with ids of type text and with numbers in the other columns.
-// Free units become a total of which none are sold, as in [ledger.FreeRow].
+// where is a subquery for some rows, with ids of type text, and with the numbers total, sold and free in every form of the view.
 func (v stockView) where(condition string) string {
 	version := "activity_version::bigint"
-	switch v.versionType {
-	case pgtype.Int2OID, pgtype.Int4OID, pgtype.NumericOID: // a cast would keep the shop's index from serving
-		version = "activity_version"
+	switch {
+	case v.hasFree && v.versionType == 0:
+		version = newestVersion
+	case v.versionType == pgtype.Int2OID, v.versionType == pgtype.Int4OID, v.versionType == pgtype.NumericOID:
+		version = "activity_version" // a cast would keep the shop's index from serving
 	}
 
-	numbers := "total::numeric, sold::numeric"
+	counter := "total::numeric, sold::numeric"
 	if v.freeOnly {
-		numbers = "floor(free::numeric) AS total, 0 AS sold"
+		counter = "0 AS total, 0 AS sold"
+	}
+	free := "total::numeric - sold::numeric"
+	if v.hasFree {
+		free = "floor(free::numeric)"
 		condition += " AND free IS NOT NULL"
 	}
-	if v.freeOnly && v.versionType == 0 {
-		version = newestVersion
-	}
 
-	return `(SELECT activity_id::text, sku_id::text, ` + version + `, ` + numbers + `
+	return `(SELECT activity_id::text, sku_id::text, ` + version + `, ` + counter + `, ` + free + ` AS free
 		FROM seckill.stock_evidence WHERE ` + condition + `)`
 }
+
+// row describes the numbers of [stockView.where] to the ledger.
+func (v stockView) row(total, sold, free int64) ledger.Row {
+	if !v.hasFree {
+		return ledger.Row{Total: total, Sold: sold}
+	}
+	return ledger.Row{Total: total, Sold: sold, Free: free, HasFree: true, FreeOnly: v.freeOnly}
+}
+
+// rowWithOverdraft selects the numbers of the version v, which are NULL without a row, and what the rows of the SKU's other
+// retained versions have sold beyond their totals.
+func (v stockView) rowWithOverdraft() string {
+	if !v.exists {
+		return `SELECT NULL::bigint AS total, NULL::bigint AS sold, NULL::bigint AS free, 0::bigint AS overdraft`
+	}
+
+	return `SELECT max(total) FILTER (WHERE own) AS total, max(sold) FILTER (WHERE own) AS sold, max(free) FILTER (WHERE own) AS free,
+		coalesce(sum(sold - total) FILTER (WHERE NOT own AND sold > total AND EXISTS (SELECT FROM seckill.scope AS s
+			WHERE (s.activity_id, s.sku_id, s.activity_version) = (v.activity_id, v.sku_id, e.number)
+			AND s.retention_until > statement_timestamp())), 0)::bigint AS overdraft
+		FROM (SELECT e.activity_version::bigint AS number, e.activity_version = v.activity_version AS own, ` + sumsOfRows + `
+		      FROM ` + v.ofSKU("v.activity_id", "v.sku_id") + ` AS e GROUP BY e.activity_version) AS e`
+}
+
+// sumsOfRows adds up the rows of one version.
+const sumsOfRows = `sum(total)::bigint AS total, sum(sold)::bigint AS sold, floor(sum(free))::bigint AS free`
 
 // newestVersion stands in for the column activity_version, which a view of the free units does not need.
 const newestVersion = `(SELECT max(newest.activity_version) FROM seckill.scope_allocation AS newest
 	WHERE newest.activity_id = stock_evidence.activity_id::text COLLATE "default"
 	AND newest.sku_id = stock_evidence.sku_id::text COLLATE "default") AS activity_version`
 
-// soldSQL selects a SKU's counters from a version on. Its parameters are [versionArgs].
+// soldSQL selects a SKU's rows from a version on, for [stockView.scanSold]. Its parameters are [versionArgs].
 func (v stockView) soldSQL() string {
-	return `SELECT activity_version::bigint, sum(total)::bigint, sum(sold)::bigint, ` + strconv.FormatBool(v.freeOnly) + `
+	return `SELECT activity_version::bigint, ` + sumsOfRows + `
 		FROM ` + v.ofSKU("$1::text", "$2::text") + ` AS e
 		WHERE activity_version >= $3::bigint GROUP BY e.activity_version ORDER BY e.activity_version`
+}
+
+func (v stockView) scanSold(row pgx.CollectableRow) (stockcount.SoldCounter, error) {
+	var version, total, sold, free int64
+	err := row.Scan(&version, &total, &sold, &free)
+	return stockcount.SoldCounter{Version: version, Row: v.row(total, sold, free)}, err
 }

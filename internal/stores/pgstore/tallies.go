@@ -13,23 +13,26 @@ import (
 type TallyNote struct {
 	ledger.Tally
 	// Settled means that no cancellation from before the reading still holds a unit. Only such a reading may lower the stored
-	// tally, or be the first. Any other only raises it.
+	// tally at will, or be the first. Any other raises it, or lowers it by at most SoldOutside.
 	Settled bool
+	// SoldOutside is the units that the counter has gained without an order or a cancellation since the last note.
+	SoldOutside int64
 }
 
 // NoteTallies stores the readings.
 func (s *Store) NoteTallies(ctx context.Context, notes map[reservation.VersionID]TallyNote) error {
 	const replace = `INSERT INTO seckill.stock_tally (activity_id, sku_id, activity_version, units, free_only) VALUES ($1, $2, $3, $4, $5)
 		ON CONFLICT (activity_id, sku_id, activity_version) DO UPDATE SET units = $4, free_only = $5`
-	const raise = `UPDATE seckill.stock_tally SET units = $4 WHERE ` + ofVersion + ` AND units < $4 AND free_only = $5`
+	const adjust = `UPDATE seckill.stock_tally SET units = greatest(units - $6, $4)
+		WHERE ` + ofVersion + ` AND free_only = $5 AND units <> greatest(units - $6, $4)`
 
 	var batch pgx.Batch
 	for v, note := range notes {
-		sql := raise
 		if note.Settled {
-			sql = replace
+			batch.Queue(replace, versionArgs(v, note.Units, note.FreeOnly)...)
+		} else {
+			batch.Queue(adjust, versionArgs(v, note.Units, note.FreeOnly, note.SoldOutside)...)
 		}
-		batch.Queue(sql, versionArgs(v, note.Units, note.FreeOnly)...)
 	}
 
 	return s.write(ctx, "record the tallies of the stock rows", func(tx pgx.Tx) error { return tx.SendBatch(ctx, &batch).Close() })

@@ -65,6 +65,27 @@ func TestAnEvaluationResolvesOnlyWhatItHasDisproved(t *testing.T) {
 	}
 }
 
+func TestADismissalOutlastsTheRenamingOfItsKind(t *testing.T) {
+	t.Parallel()
+
+	db := newDatabase(t)
+	ctx := t.Context()
+	_, err := db.store.Pool().Exec(ctx, `INSERT INTO seckill.manual_task (kind, scope, cause, count, state, decided_at, decided_by, decision)
+		VALUES ('offers_too_few', $1, 'no_stock_row', 1, 'rejected', now(), 'ann', 'it needs no row')`, db.scope.Tag())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	firing := []reservation.TaskReport{{Kind: "offers_too_many", Scope: db.scope.Tag(), Cause: "no_stock_row", Count: 1}}
+	if err := db.store.ReportTasks(ctx, firing); err != nil {
+		t.Fatal(err)
+	}
+
+	if open, err := db.store.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved}); err != nil || len(open) > 0 {
+		t.Errorf("the task is back: %+v, %v", open, err)
+	}
+}
+
 func TestHowLongADismissalSuppressesATask(t *testing.T) {
 	t.Parallel()
 	db, ctx := newDatabase(t), t.Context()
@@ -74,10 +95,10 @@ func TestHowLongADismissalSuppressesATask(t *testing.T) {
 		dismissed, suppressed   bool
 	}{
 		{"count_drift", "lasting", reject, "ann", false, false},
-		{"offers_too_few", "no_stock_row", reject, "ann", true, true},
-		{"offers_too_few", "no_stock_row", reject, "reconciler", true, true}, // the service account's name
-		{"offers_too_few", "no_stock_row", resolve, "ann", false, false},
-		{"offers_too_few", "no_stock_row", recovery, "", false, false},
+		{"offers_too_many", "no_stock_row", reject, "ann", true, true},
+		{"offers_too_many", "no_stock_row", reject, "reconciler", true, true}, // the service account's name
+		{"offers_too_many", "no_stock_row", resolve, "ann", false, false},
+		{"offers_too_many", "no_stock_row", recovery, "", false, false},
 		{"unregistered_scope", "no_order_yet", reject, "ann", true, true},
 		{"unregistered_scope", "discovered", reject, "ann", false, false},
 		{"control_failed", "message_differs: tag", resolve, "ann", true, true},

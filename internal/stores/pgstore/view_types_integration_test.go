@@ -122,11 +122,9 @@ func readViews(t *testing.T, store *pgstore.Store, v reservation.VersionID) stri
 	versions := []reservation.VersionID{v}
 	rows, err := store.StockRows(ctx, []reservation.VersionID{v, {ActivityID: "no-such-activity"}})
 	check(err)
-	own, err := store.ShopCounters(ctx, versions)
+	stocks, err := store.Stocks(ctx, versions)
 	check(err)
-	watched, err := store.WatchedCounters(ctx, versions)
-	check(err)
-	stock, err := store.ShopStock(ctx, v)
+	counted, err := store.CountedStocks(ctx, versions)
 	check(err)
 	free, _, err := store.FreeStock(ctx, v, nil)
 	check(err)
@@ -135,8 +133,8 @@ func readViews(t *testing.T, store *pgstore.Store, v reservation.VersionID) stri
 	sold, err := soldCounters(ctx, store, v)
 	check(err)
 
-	return fmt.Sprintf("row %t, own %d, watched %d, stock %d/%d, free %d, cancelled %d, sold %v",
-		rows.Serving[v].ShownUnder == v, own[v].Sold, watched[v].Sold, stock.Sold, stock.Total, free, len(cancelled[v]), sold)
+	return fmt.Sprintf("row %t, counted %t, stock %d/%d, free %d, cancelled %d, sold %v",
+		rows.Serving[v].ShownUnder == v, counted[v].Row != nil, stocks[v].Row.Sold, stocks[v].Row.Total, free, len(cancelled[v]), sold)
 }
 
 func soldCounters(ctx context.Context, store *pgstore.Store, v reservation.VersionID) ([]stockcount.SoldCounter, error) {
@@ -155,8 +153,8 @@ func soldCounters(ctx context.Context, store *pgstore.Store, v reservation.Versi
 func TestViewsOfEveryColumnTypeAreReadThroughTheirIndexes(t *testing.T) {
 	t.Parallel()
 	const (
-		found   = "row true, own 3, watched 3, stock 3/10, free 7, cancelled 1, sold [{1 10 3 false}]"
-		nothing = "row false, own 0, watched 0, stock 0/0, free 0, cancelled 0, sold []"
+		found   = "row true, counted true, stock 3/10, free 7, cancelled 1, sold [{1 {10 3 0 false false}}]"
+		nothing = "row false, counted false, stock 0/0, free 0, cancelled 0, sold []"
 	)
 
 	s := newTypedShop(t)

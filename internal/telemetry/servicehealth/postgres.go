@@ -118,7 +118,6 @@ type View struct {
 
 	FreeOnly    bool // the stock view shows free instead of total and sold
 	OwnVersions bool // and yet it names versions that are not from the registry
-	IgnoresFree bool // it shows free beside total and sold
 }
 
 // TableScan is a sequential scan in a query's plan.
@@ -156,11 +155,10 @@ type AdjustedVersion struct {
 	ByOperators      int64 // the part of Withdrawn that operators have asked for
 }
 
-// ShopTotal sets a supplied version beside the shop's stock table.
+// ShopTotal sets an adjusted version beside the shop's stock table.
 type ShopTotal struct {
 	AdjustedVersion
-	Visible  bool   // seckill.stock_evidence shows the version
-	InShop   int64  // its total there
-	OfOthers int64  // the part of InShop that belongs to other versions
-	Free     *int64 // instead of those three, if the view shows only the free units
+	Free       *int64 // nil: seckill.stock_evidence does not show the version, or its orders cannot be counted
+	Surplus    int64  // the free units beyond the unsold quota
+	HasCounter bool   // the view shows total and sold
 }

@@ -51,12 +51,12 @@
   package: internal/gateway
   test: TestBuyAppliesTheAppsTable
 
-- name: book a difference of 10 % without asking
-  file: internal/rules/ledger/plan.go
-  find: total/100
-  replace: total/10
+- name: withhold 10 % without asking
+  file: internal/rules/ledger/ledger.go
+  find: v.Quota/100
+  replace: v.Quota/10
   package: internal/rules/ledger
-  test: TestMayCorrectAutomatically
+  test: TestFewIsFiveUnitsOrOnePercent
 
 - name: lift the shop's own pause when an activity resumes
   file: internal/stock/sales/pause.go
@@ -81,17 +81,17 @@
 
 - name: believe a counter that is below the orders
   file: internal/rules/ledger/ledger.go
-  find: max(v.Row.Sold, v.orders()), 0)
-  replace: v.Row.Sold, 0)
+  find: max(v.Row.Sold, v.Standing()) - v.Overdraft
+  replace: v.Row.Sold - v.Overdraft
   package: internal/rules/ledger
-  test: TestPlan
+  test: TestTheTarget
 
 - name: put units back after an unsteady reading
-  file: internal/rules/ledger/planner.go
-  find: "case p.Unsteady:"
+  file: internal/rules/ledger/sale.go
+  find: "case s.Unsteady:"
   replace: "case false:"
   package: internal/rules/ledger
-  test: TestPlan
+  test: TestAMoveClosesTheLastingPartOfTheGap
 
 - name: ignore the unsold units of a sold-out sale
   file: internal/report/inspect/summary_symptoms.go
@@ -165,24 +165,17 @@
 
 - name: release a deleted order's unit without the restock
   file: internal/stock/approval/remedy_rolled_back.go
-  find: "err != nil || sold == active"
-  replace: "true"
+  find: "case withoutOrder != 0:"
+  replace: "case false:"
   package: internal/stock/approval
   test: TestARolledBackOrderIsReleasedOnlyAfterItsRestock
 
-- name: release a deleted order's unit on a guessed stock layout
+- name: release a deleted order's unit in a later round without the restock
   file: internal/stock/approval/remedy_rolled_back.go
-  find: "chain.Layout() != ledger.UnknownLayout"
-  replace: "len(chain) >= 0"
+  find: why = whyCounterProvesNothing(rounds)
+  replace: why = texts.Text{}
   package: internal/stock/approval
-  test: TestAReleaseAfterARollNeedsACertainLayout
-
-- name: trust the counter of a shared row that the shop has replaced
-  file: internal/stock/approval/remedy_rolled_back.go
-  find: "chain.RowMayBeReplaced()"
-  replace: "len(chain) < 0"
-  package: internal/stock/approval
-  test: TestAReleaseAfterARollNeedsACertainLayout
+  test: TestAReleaseInALaterRoundNeedsAMatchingCounter
 
 - name: fence a deleted order while the shop inserts it again
   file: migrations/sql/00480_rolled_back_orders.sql
@@ -473,8 +466,8 @@
 
 - name: add units to Redis that the shop does not have
   file: internal/stores/pgstore/adjustments.go
-  find: "if !stock.Reference || r.Units < 0 {"
-  replace: "if !stock.Reference || r.Units != 0 {"
+  find: raiseReferenceStock(ctx, tx, r.Key, max(units, 0))
+  replace: raiseReferenceStock(ctx, tx, r.Key, 0)
   package: internal/stock/sales
   test: TestAdjustmentKilledAtEveryStep
 
@@ -822,10 +815,59 @@
 
 - name: return before the shop has its stock back
   file: internal/stock/reselling/gate.go
-  find: "r.Difference() != r.Corrections.Difference"
-  replace: "r.Difference() < r.Corrections.Difference"
+  find: onSale && ahead < room
+  replace: onSale
   package: internal/stock/reselling
-  test: TestTheShopMustHaveAllItsStockBack
+  test: TestOnlyRestockedUnitsAreReturned
+
+- name: let two passes give the same room to different orders
+  file: internal/stock/reselling/gate.go
+  find: strings.Compare(a.ID, b.ID)
+  replace: 0 * strings.Compare(a.ID, b.ID)
+  package: internal/stock/reselling
+  test: TestTwoPassesSpendTheSameRoomOnce
+
+- name: use room that has not lasted for the grace
+  file: internal/stock/reselling/follow.go
+  find: r.Move(gaps.Lasting(s.policy.Grace), s.resells)
+  replace: r.Move(r.Gap(), s.resells)
+  package: internal/stock/reselling
+  test: TestRoomMustLastForTheGrace
+
+- name: move by the newest gap of a grace
+  file: internal/rules/ledger/gaps.go
+  find: nearerZero(lasting, count.Gap)
+  replace: count.Gap
+  package: internal/rules/ledger
+  test: TestOnlyTheSmallestGapOfAGraceLasts
+
+- name: keep a cancelled order's unit from a waiting order for lack of room
+  file: internal/stock/reselling/sweep.go
+  find: if len(spare) > 0 {
+  replace: if len(spare) > 0 && !v.sells() {
+  package: internal/stock/reselling
+  test: TestAUnitForAWaitingOrderNeedsNoRoom
+
+- name: withhold nothing without reselling
+  file: internal/stock/reselling/follow.go
+  find: s.resells || stock.Withheld != 0 || stock.Facts().Shortage() > 0
+  replace: s.resells
+  package: internal/stock/reselling
+  test: TestAUnitThatStaffSoldIsWithheld
+
+- name: withhold many units of an imported sale unasked
+  file: reconcile/stockcount/offer.go
+  find: followsDown && !o.Imported
+  replace: followsDown
+  package: internal/stock/reselling
+  test: TestOnlyFollowingDownWithholdsManyUnitsUnasked
+
+- name: withhold many units unasked, a few at a time
+  file: reconcile/stockcount/offer.go
+  find: o.Few(o.Unasked+units)
+  replace: o.Few(units)
+  package: internal/stock/reselling
+  test: TestOnlyFollowingDownWithholdsManyUnitsUnasked
 
 - name: return an order without a version
   file: internal/stock/reselling/decide.go
@@ -869,24 +911,24 @@
   package: internal/stock/reselling
   test: TestAnOrderWithAnOwnerOfAnotherBucketTakesNoSecondUnit
 
-- name: book on numbers that were booked since
+- name: withhold by a count from before another move
   file: internal/stores/pgstore/corrections.go
-  find: "AND bookings = $6"
-  replace: "AND bookings >= $6"
+  find: AND bookings = $5
+  replace: AND bookings >= $5
   package: internal/stock/reselling
-  test: TestTwoPassesCorrectADifferenceOnce
+  test: TestTwoPassesWithholdAUnitOnce
 
-- name: put withheld units back with the first stock correction
-  file: internal/rules/ledger/planner.go
-  find: "return p.difference() == p.Booked"
-  replace: "return true"
-  package: internal/stock/reselling
-  test: TestWithheldUnitsGoBackOnlyOnceTheSmallerDifferenceIsCorrected
+- name: give the same room to a return and to a withheld unit
+  file: internal/rules/ledger/sale.go
+  find: upTo(s.Withheld, gap-returned)
+  replace: upTo(s.Withheld, gap)
+  package: internal/rules/ledger
+  test: TestRandomHistoriesNeitherOversellNorHideUnits
 
-- name: raise Redis without an operator
-  file: internal/rules/ledger/planner.go
-  find: "case p.may.Raise, p.may.Grant:"
-  replace: "case true:"
+- name: put a delivery on sale without an operator
+  file: internal/stock/allocator/correct.go
+  find: "\tif err == nil && p.Withhold > 0 {"
+  replace: "\tif p.Deliver = p.Seen.Delivered(true); err == nil {"
   package: internal/stock/reselling
   test: TestRedisFollowsTheShopsTotal
 
@@ -905,9 +947,9 @@
   test: TestAClosedBucketOffersNothing
 
 - name: trust an unchanged counter for ever
-  file: internal/stock/reselling/differences.go
-  find: "time.Since(a.since) >= agreementLasts &&"
-  replace: "false &&"
+  file: internal/stock/reselling/follow.go
+  find: time.Since(r.at) >= reviewLasts &&
+  replace: false &&
   package: internal/stock/reselling
   test: TestOrdersThatMoveNoCounterAreNoticed
 
@@ -919,53 +961,60 @@
   test: TestOrdersAndCounterAreOfOneSnapshot
 
 - name: put back what was never withheld
-  file: internal/rules/ledger/planner.go
-  find: "upTo(p.Withheld, limit)"
-  replace: "limit"
+  file: internal/rules/ledger/sale.go
+  find: "Restore: upTo(s.Withheld, gap-returned)"
+  replace: "Restore: gap - returned"
   package: internal/stock/reselling
-  test: TestOnlyWhatWasWithheldIsPutBack
+  test: TestOnlyWhatWasWithheldIsRestored
 
 - name: return although the shop's total is too low
-  file: internal/stock/reselling/write_offs.go
-  find: "if !v.totalIsLower || len(members)"
-  replace: "if true || len(members)"
+  file: internal/rules/ledger/ledger.go
+  find: return v.Row.Total - max(v.Row.Sold,
+  replace: return v.Quota - max(v.Row.Sold,
   package: internal/stock/reselling
   test: TestALowerTotalTakesTheUnitsOfCancelledOrdersFirst
 
-- name: write off the units of shipped orders
-  file: internal/rules/ledger/write_offs.go
-  find: "w.Orders < gone*ordersPerWriteOff"
-  replace: "w.Orders < gone"
+- name: resell orders that the view hides, beside a shortage
+  file: internal/rules/ledger/ledger.go
+  find: "return v.Row.Free\n"
+  replace: "return v.Row.Free + v.Cancelled\n"
   package: internal/stock/reselling
-  test: TestOnlyAFallThatShippingCannotExplainIsWrittenOff
+  test: TestRedisOffersTheQuotaAsFarAsTheShopHasIt
 
 - name: waive max_return although the tally has fallen
   file: internal/stock/reselling/waiver.go
   find: "known && fall == 0"
   replace: "known"
   package: internal/stock/reselling
-  test: TestTheTallyDecidesWhatTheDifferenceCannot
+  test: TestTheTallyTellsRestocksFromAWrongView
 
 - name: cover late payments that have deducted nothing
-  file: internal/rules/ledger/beyond_quota.go
-  find: "case v.Row.Sold < v.orders():"
-  replace: "case false:"
+  file: internal/rules/ledger/rounds.go
+  find: counted && withoutOrder >= 0
+  replace: counted && withoutOrder >= -99
   package: internal/rules/ledger
   test: TestOnlyLatePaymentsThatHaveTheirGoodsAreCovered
 
 - name: return into a bucket that is short
   file: internal/stock/reselling/gate.go
+  find: "case len(r.Short) > 0:"
+  replace: "case false:"
+  package: internal/stock/reselling
+  test: TestNothingMovesWhileABucketIsShort
+
+- name: serve an order from a bucket that is short
+  file: internal/stock/reselling/gate.go
   find: "case slices.Contains(r.Short, scope.Bucket):"
   replace: "case false:"
   package: internal/stock/reselling
-  test: TestNoUnitIsAddedToABucketThatIsShort
+  test: TestAShortBucketServesNoOrderAfterTheEnd
 
 - name: put back beside a bucket that is short
-  file: internal/stock/allocator/correct.go
-  find: "if len(r.Short) > 0 {"
-  replace: "if false {"
+  file: internal/stock/allocator/reader.go
+  find: err != nil || len(r.Short) == 0 {
+  replace: true {
   package: internal/stock/reselling
-  test: TestNoUnitIsAddedToABucketThatIsShort
+  test: TestNothingMovesWhileABucketIsShort
 
 - name: let a withdrawal draw on its own bucket only
   file: internal/stock/allocator/offer.go
@@ -996,11 +1045,25 @@
   test: TestARestoreTakesOnlyTheUnitsThatTheCountLacks
 
 - name: roll damaged stock on
-  file: internal/rules/ledger/roll.go
-  find: "min(units, e.Unheld, e.Granted()-e.Active-e.Unknown)"
-  replace: "units"
+  file: internal/stock/sales/roll_prove_and_close.go
+  find: r.NextQuota(min(r.available, r.unheld), r.owed)
+  replace: r.available - r.owed
   package: internal/stock/sales
   test: TestRollHandsOnNoUnitThatNeverExisted
+
+- name: lose withheld units in a roll
+  file: internal/rules/ledger/sale.go
+  find: available+s.Withheld-owed
+  replace: available-owed
+  package: internal/rules/ledger
+  test: TestARollDividesTheQuota
+
+- name: give the new row goods that the old one lacks
+  file: internal/rules/ledger/ledger.go
+  find: moved := upTo(next, v.Row.Total-max(v.Row.Sold, v.Standing()))
+  replace: moved := next
+  package: internal/rules/ledger
+  test: TestARollGivesTheNewRowOnlyGoodsThatExist
 
 - name: pause before a roll has compared
   file: internal/stock/sales/roll_reconcile.go
@@ -1009,98 +1072,54 @@
   package: cmd/reconciler
   test: TestARollIsRefusedBeforeAnybodyIsPaused
 
-- name: let a rolled version's debt stay on sale
-  file: internal/rules/ledger/planner_rolls.go
-  find: "beyondRoom := offered - p.books.room()"
-  replace: "beyondRoom := int64(0)"
-  package: internal/rules/ledger
-  test: TestARollChangesNothingThatAShopCanSee
-
-- name: put added stock on sale during an oversale
-  file: internal/rules/ledger/planner_rolls.go
-  find: "offered+p.may.Adding)"
-  replace: "offered)"
-  package: internal/rules/ledger
-  test: TestAddedStockPaysADebtFirst
-
-- name: count a shared stock row for one version
-  file: internal/rules/ledger/shared_row.go
-  find: "if !c.SharesRow() {"
-  replace: "if len(c) >= 0 {"
-  package: internal/rules/ledger
-  test: TestARollChangesNothingThatAShopCanSee
-
-- name: guess the stock layout although a roll has recorded it
-  file: internal/rules/ledger/shared_row.go
-  find: "layout != UnknownLayout {"
-  replace: "layout == SharedLayout {"
-  package: internal/rules/ledger
-  test: TestTheRecordedLayoutHoldsUnlessTheViewContradictsIt
-
-- name: let archived orders free their units
+- name: serve a rolled version's late payment with a unit that has moved
   file: internal/rules/ledger/ledger.go
-  find: "min(v.Kept, v.Active+v.Unknown+v.Cancelled)"
-  replace: "v.Kept"
-  package: internal/rules/ledger
-  test: TestRoomAndMoves
-
-- name: follow the units of a rolled version as a delivery
-  file: internal/rules/ledger/planner_rolls.go
-  find: "carried := p.carry(gap)"
-  replace: "carried := p.carry(0)"
-  package: internal/rules/ledger
-  test: TestARollChangesNothingThatAShopCanSee
-
-- name: let the daemon carry the unit of a missing order
-  file: internal/rules/ledger/carries.go
-  find: "max(c.Arrived, c.Unproven)"
-  replace: "c.Arrived"
+  find: return max(-v.unsold(), 0)
+  replace: return 0
   package: internal/stock/reselling
-  test: TestOnlyAnOperatorCarriesTheUnitsOfDeletedOrders
-  tier: integration
+  test: TestAUnitThatHasMovedServesNoLatePayment
+
+- name: add the goods that withheld units will take
+  file: internal/rules/ledger/sale.go
+  find: offered := s.Offered() + s.Withheld
+  replace: offered := s.Offered()
+  package: internal/rules/ledger
+  test: TestWhatAnOperatorCanAdd
+
+- name: count a shared stock row once for each version
+  file: internal/rules/ledger/rounds.go
+  find: return !countsOwnOrders
+  replace: return countsOwnOrders
+  package: internal/rules/ledger
+  test: TestTheCountersOfAllRoundsAreSetAgainstTheirOrders
+
+- name: advise adding the units of archived orders
+  file: internal/rules/ledger/rounds.go
+  find: upTo(held, r.Cancelled)
+  replace: held
+  package: internal/rules/ledger
+  test: TestOnlyCancelledOrdersThatStillHoldAUnitAreAdvised
 
 - name: ignore an overdrawn old row
-  file: internal/rules/ledger/books.go
-  find: "max(-b.inOldRows(), 0)"
+  file: internal/rules/ledger/evidence.go
+  find: max(row.Sold-row.Total, 0)
   replace: "0"
   package: internal/rules/ledger
-  test: TestTheTableDecides
-
-- name: roll repaid units on
-  file: internal/rules/ledger/roll.go
-  find: "min(b.repaidInRow(), b.doubt())"
-  replace: "int64(0)"
-  package: internal/rules/ledger
-  test: TestARollSplitsTheReferenceRow
-
-- name: grant repaid units again
-  file: internal/rules/ledger/planner_rolls.go
-  find: "rest - p.plan.Doubtful"
-  replace: "rest"
-  package: internal/rules/ledger
-  test: TestPlan
-
-- name: repay a debt without crediting the rolled version
-  file: internal/stores/pgstore/carries.go
-  find: "-transfer.Supplied(rows)"
-  replace: "0"
-  package: internal/stock/reselling
-  test: TestTheVersionOnSaleGivesUpTheUnitsOfLatePayments
-  tier: integration
+  test: TestRandomHistoriesNeitherOversellNorHideUnits
 
 - name: let an overdrawn row cover a replaced round
   file: internal/rules/ledger/rounds.go
-  find: "row.Free() < 0 || "
-  replace: ""
+  find: stock == nil || stock.Unsold() < 0
+  replace: stock == nil
   package: internal/rules/ledger
-  test: TestTheRulesForReplacedRounds
+  test: TestOnlyLatePaymentsThatHaveTheirGoodsAreCovered
 
 - name: advise cancelled units that the row lacks
   file: internal/rules/ledger/rounds.go
-  find: "upTo(r.surplus(), cancelled)"
-  replace: "cancelled"
+  find: min(cancelled, backed)
+  replace: max(cancelled, backed)
   package: internal/rules/ledger
-  test: TestTheRulesForReplacedRounds
+  test: TestUnitsOfCancelledOrdersAreAdvisedAsFarAsTheyFit
 
 - name: guess an order's round while an earlier one can still sell
   file: reconcile/stockcount/untraced_orders.go
@@ -1133,40 +1152,47 @@
   test: TestAnImportRestoresTheRollsThatPostgresLost
   tier: integration
 
-- name: carry more than a rolled version has left
-  file: internal/stores/pgstore/carries.go
-  find: "left < r.Units {"
-  replace: "left < 0 {"
-  package: internal/stock/reselling
-  test: TestAShopWithItsOwnTableMovesLeftoversByAnAdjustment
-
 - name: waive max_return despite a surplus
   file: internal/stock/reselling/waiver.go
-  find: "o.Chain.Surplus() > 0"
-  replace: "false"
+  find: v.Surplus() <= 0 && v.Few(v.Shortage())
+  replace: v.Few(v.Shortage())
   package: internal/stock/reselling
   test: TestOnlyARowThatShowsTheRestockWaivesMaxReturn
 
-- name: waive max_return by a derived counter
+- name: return although the counter ignores the cancellations
   file: internal/stock/reselling/waiver.go
-  find: "o.Chain.EarlierSales() > 0"
-  replace: "false"
+  find: if v.Few(fall) {
+  replace: if true {
   package: internal/stock/reselling
-  test: TestOnlyARowThatShowsTheRestockWaivesMaxReturn
+  test: TestACounterThatIgnoresCancellationsHaltsTheirReturns
+
+- name: waive max_return once that halt is lifted
+  file: internal/stock/reselling/waiver.go
+  find: return restocksUnproven, s.acceptTally
+  replace: return restocksProven, s.acceptTally
+  package: internal/stock/reselling
+  test: TestACounterThatIgnoresCancellationsHaltsTheirReturns
+
+- name: forget the orders that a view has hidden before
+  file: internal/stock/reselling/tallies.go
+  find: (m.reading.FreeOnly || !m.settled)
+  replace: "true"
+  package: internal/stock/reselling
+  test: TestAViewThatHidesAFewOrdersAtATimeIsStopped
+
+- name: take a reset row for proof of a restock
+  file: internal/stock/reselling/waiver.go
+  find: counted && all >= 0
+  replace: counted
+  package: internal/stock/reselling
+  test: TestWithoutATallyTheCounterMustMatchTheOrders
 
 - name: offer the surplus of a warehouse
-  file: internal/rules/ledger/free_row.go
-  find: "Total: c.quotaOfLast(),"
-  replace: "Total: c.quotaOfLast() + max(c.Surplus(), 0),"
+  file: internal/rules/ledger/ledger.go
+  find: units = min(units, v.Free())
+  replace: units = v.Free()
   package: internal/rules/ledger
-  test: TestAFreeViewOffersTheQuotaAsFarAsTheGoodsGo
-
-- name: carry an archived order out of a surplus
-  file: internal/rules/ledger/free_row.go
-  find: "v.Kept-v.unused()"
-  replace: "0"
-  package: internal/rules/ledger
-  test: TestAFreeViewOffersTheQuotaAsFarAsTheGoodsGo
+  test: TestTheTarget
 
 - name: ignore max_return
   file: internal/stock/reselling/return_units.go
@@ -1227,13 +1253,6 @@
   package: internal/tests/histories
   test: TestSlowSimulations/observing_without_the_view
   tier: slow
-
-- name: count donors through the reconciliation that asked for the transfer
-  file: internal/stock/reconcilerun/wiring.go
-  find: "keeper.Filler()"
-  replace: "func() reconcile.Mover { f := keeper.Filler(); f.Planner.Drift, f.Worker.Drift = reconciler, reconciler; return f }()"
-  package: internal/daemon
-  test: TestNoWalkCallsBackUp
 
 - name: without SCAN, ask only whether available rises
   file: internal/stock/approval/recount_unindexed.go

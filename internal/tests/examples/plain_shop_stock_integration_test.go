@@ -90,7 +90,7 @@ func TestOneStockRowServesRollsAndRounds(t *testing.T) {
 	s := openOneRowShop(t, "RECONCILER_RETURNS_ENABLED=true", "RECONCILER_RETURNS_EVERY=200ms", "RECONCILER_RETURNS_GRACE=100ms")
 	cancel := func(order int) { s.Cancel(s.Orders()[order].ID) }
 
-	s.sell(8) // more than reselling would record as a small difference
+	s.sell(8)
 	s.Roll(2)
 	s.sell(3)
 	s.Roll(1)
@@ -101,7 +101,7 @@ func TestOneStockRowServesRollsAndRounds(t *testing.T) {
 		retention_until = now() - interval '1 day' WHERE activity_version = 1`)
 	s.deleteFirstVersion()
 
-	// The shop's orders name no version. Until their claims do, no unit of a rolled version is proven.
+	// The shop's orders name no version. Until their claims do, a cancelled one belongs to no round.
 	s.Run("job", "run", "reconcile-quick")
 	stacktest.Await(t, "the daemon has recorded the orders' version", func() (placed bool) {
 		err := s.DB.QueryRow(t.Context(), `SELECT bool_and(activity_version IS NOT NULL) FROM seckill.reservation_claim`).Scan(&placed)
@@ -110,8 +110,8 @@ func TestOneStockRowServesRollsAndRounds(t *testing.T) {
 	})
 
 	cancel(8) // of version 2
-	s.wantText(s.Run("status"), "--add 1 --from-version 2")
-	s.Run(s.command("supply", 3, "--add", "1", "--from-version", "2", "--reason", "cancelled")...)
+	s.wantText(s.Run("status"), "--version 3 --add 1")
+	s.Run(s.command("supply", 3, "--add", "1", "--reason", "cancelled")...)
 	cancel(11) // of version 3
 	s.wantHealthy("after a retention")
 
@@ -132,7 +132,7 @@ func TestOneStockRowServesRollsAndRounds(t *testing.T) {
 	s.wantText(err.Error(), "has 84 free, which is 5 too few")
 
 	cancel(9) // of the first round
-	s.Run(s.command("supply", 4, "--follow", "--reason", "cancelled")...)
+	s.Run(s.command("supply", 4, "--add", "1", "--reason", "cancelled")...)
 	s.Roll(2)
 	s.wantHealthy("after a roll of the new round")
 }

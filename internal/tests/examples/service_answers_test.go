@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
-// Unlike the plain shop's, the reference shop's roll can leave queued buyers behind. Its backend marks first attempts.
+// Unlike the plain shop's, the reference shop's backend marks first attempts.
 func TestSlowServiceAnswersThroughARoll(t *testing.T) {
 	t.Parallel()
 
@@ -29,18 +29,18 @@ func TestSlowServiceAnswersThroughARoll(t *testing.T) {
 	})
 	buyers.awaitWinners()
 	buyers.awaitOrders()
-	consumer.kill() // so that the messages of queued buyers arrive after the roll
+	consumer.kill() // so that the roll meets queued buyers
 	buyers.awaitWinners()
+	s.start(consumerProgram)
 
 	roll := answercheck.Period{From: time.Now()}
-	s.run(stacktest.Program(t), "scope", "roll", "--activity", s.ActivityID, "--reason", "more buckets", "--buckets", "4", "--wait", "1s", "--yes")
+	s.run(stacktest.Program(t), "scope", "roll", "--activity", s.ActivityID, "--reason", "more buckets", "--buckets", "4", "--yes")
 	buyers.awaitWinners()
 	roll.Until = time.Now()
 
 	service.Kill() // the next instance has never seen the old version
 	s.startService(s.gateway, stacktest.PatientGateway()...)
 	buyers.awaitWinners()
-	s.start(consumerProgram)
 
 	clicks := buyers.finish()
 	wantTrueAnswers(t, answercheck.History{Clicks: clicks, Orders: must(apps.ReadOrders(t.Context(), s.db)), Reasons: refusalsOfARoll(roll)})

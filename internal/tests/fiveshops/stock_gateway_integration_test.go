@@ -242,7 +242,7 @@ func TestThePlanTriesTheStockSelect(t *testing.T) {
 	for query, inSetup := range map[string]string{
 		with("sold AS total, total AS sold"):                  "sold exceeds total",
 		with("total - sold AS free"):                          "stock.free::numeric",
-		with("total, sold, total - sold AS free"):             "free is ignored",
+		with("total, sold, total - sold AS free"):             "stock.sold::numeric, stock.free::numeric",
 		with("-1 AS free"):                                    "free is below 0",
 		with("total, sold, 1 AS free"):                        "stock.sold::numeric",
 		with("total, NULL AS sold"):                           "or the version is NULL",

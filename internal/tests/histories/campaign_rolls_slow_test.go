@@ -15,14 +15,12 @@ import (
 const (
 	// rollOverhead is how long a roll may lock buyers out once the queue is empty, however many SKUs it has.
 	rollOverhead = 10 * time.Second
-	// drainLimit is how long a roll of shop.stock waits for a buyer who gets no answer.
-	drainLimit = 30 * time.Second
-	// silentAfter is the age from which it waits no longer, if the buyer's message is consumed.
-	silentAfter = time.Minute
-	// stragglerAge is the age from which a roll of an own table waits for such a buyer without pausing.
+	// stragglerAge is the age from which a roll waits for a buyer who gets no answer without pausing.
 	stragglerAge = 30 * time.Second
 	// longestPause is how long it pauses for a younger one.
 	longestPause = time.Minute
+	// repeatGuard is for how long after a roll the next one must name its version.
+	repeatGuard = 10 * time.Minute
 	// firstLook is how long the daemon takes to confirm an order that the consumer did not mark in Redis.
 	firstLook = 30 * time.Second
 )
@@ -38,8 +36,17 @@ func (c *campaign) rollActivity(s step) {
 	if c.ended(s.option("activity")) {
 		return
 	}
-	roll := func(ctx context.Context, m *sales.Manager) error {
-		_, err := m.Roll(ctx, sales.Roll{ActivityID: s.option("activity"), Reconcile: c.settings.Reconcile, Messages: c.processes[operatorName]}, operatorName, reason)
+	request := sales.Roll{
+		ActivityID: s.option("activity"), To: c.current(c.chosen(s)[0]).Version + 1,
+		Reconcile: c.settings.Reconcile, Messages: c.processes[operatorName],
+	}
+	if time.Since(c.rolledAt[request.ActivityID]) > repeatGuard+time.Minute {
+		request.To = 0
+	}
+
+	var rolled []sales.RolledSKU
+	roll := func(ctx context.Context, m *sales.Manager) (err error) {
+		rolled, err = m.Roll(ctx, request, operatorName, reason)
 		return err
 	}
 	if slices.ContainsFunc(c.chosen(s), func(a *article) bool { return a.byName }) {
@@ -56,11 +63,16 @@ func (c *campaign) rollActivity(s step) {
 	}
 	if c.has("table", "own") {
 		c.timeRoll(s, roll)
-		eachArticle((*campaign).moveStockRow)(c, s)
+		c.stoppedRoll = slices.DeleteFunc(slices.Clone(rolled), func(r sales.RolledSKU) bool { return r.Totals == nil })
+		c.writePrintedTotals(request.ActivityID)
 	}
-	if s.option("abandoned") != "" {
+
+	switch {
+	case len(rolled) > 0 && rolled[0].Open: // a sold-out activity needs no rows to open
+		eachArticle((*campaign).addEmptyRow)(c, s)
+	case s.option("abandoned") != "":
 		c.abandonRoll(s, roll)
-	} else {
+	default:
 		c.timeRoll(s, roll)
 	}
 	c.rolledAt[s.option("activity")] = time.Now()
@@ -159,11 +171,9 @@ func (c *campaign) lockoutForDeclined(s step) (lockout time.Duration, awaitsExpi
 		}
 		reservedMS, err := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "reserved_at_ms").Int64()
 		c.must(err)
-		awaitsExpiry = c.has("table", "own")
-		switch age := time.Since(time.UnixMilli(reservedMS)); {
-		case !awaitsExpiry:
-			lockout = max(lockout, min(drainLimit, silentAfter-age))
-		case age <= stragglerAge:
+
+		awaitsExpiry = true
+		if time.Since(time.UnixMilli(reservedMS)) <= stragglerAge {
 			lockout = longestPause
 		}
 	}
@@ -174,7 +184,7 @@ func (c *campaign) lockoutForQueue() time.Duration {
 	pace := max(c.sale.number("pace"), 1) // shrinking may drop the option
 	queue := time.Duration(int64(len(c.backlog()))/pace) * time.Second
 	unmarked := func(r *purchase) bool { return !c.declined[r] && c.redis.status(r) == "ENQUEUED" }
-	if c.has("table", "own") && c.has("consumer", "unchanged") && slices.ContainsFunc(c.purchases, unmarked) {
+	if c.has("consumer", "unchanged") && slices.ContainsFunc(c.purchases, unmarked) {
 		return max(queue, firstLook)
 	}
 	return queue
@@ -184,32 +194,15 @@ func (c *campaign) lockoutForQueue() time.Duration {
 func (c *campaign) timeToConfirmLatePayments() time.Duration {
 	verdicts := c.verdicts()
 	waits := func(r *purchase) bool { return verdicts[r.id].active() && c.redis.status(r) == "" }
-	if c.has("table", "own") && slices.ContainsFunc(c.purchases, waits) {
+	if slices.ContainsFunc(c.purchases, waits) {
 		return 2 * c.settings.Reconcile.Settle
 	}
 	return 0
 }
 
-// moveStockRow is the shop's part of a roll. Units that cancelled orders still hold stay with the old version, where
-// only a late payment can get them.
-func (c *campaign) moveStockRow(a *article, _ step) {
-	old, verdicts := c.current(a), c.verdicts()
-	var held, waiting int64
-	for _, r := range c.purchases {
-		switch v := verdicts[r.id]; {
-		case r.scope.VersionID() != old:
-		case v.cancelled() && c.redis.status(r) != "":
-			held++
-		case v.active() && c.redis.status(r) == "":
-			waiting++
-		}
-	}
-	available, _ := c.available(old)
-	a.granted -= held - max(waiting-available, 0)
-	c.exec(`
-		WITH capped AS (UPDATE shop.stock SET total = sold WHERE sku_id = $1 AND activity_version = $2)
-		INSERT INTO shop.stock SELECT activity_id, sku_id, $2 + 1, total - sold FROM shop.stock WHERE sku_id = $1 AND activity_version = $2`,
-		a.sku, old.Version)
+// addEmptyRow gives the current version a row, to which the shop can add later deliveries.
+func (c *campaign) addEmptyRow(a *article, _ step) {
+	c.exec(`INSERT INTO shop.stock VALUES ($1, $2, $3, 0)`, a.activity, a.sku, c.current(a).Version)
 }
 
 // abandonRoll leaves the old version closed until somebody is notified: PostgreSQL fails to move the stock, or the

@@ -59,8 +59,9 @@ var campaignEvents = map[string]func(*campaign, step){
 	"cancel":  eachArticle(func(c *campaign, a *article, _ step) { c.cancelOne(a) }),
 	"pay":     eachArticle((*campaign).payLate),
 	"supply":  eachArticle((*campaign).addStock), // units=3 [killed=1]
-	"restart": (*campaign).restart,               // after=1s [killed=1]
-	"outage":  (*campaign).stopConsumer,          // first=a0 then=a1
+	"offer":   func(c *campaign, _ step) { c.addLeftovers() },
+	"restart": (*campaign).restart,      // after=1s [killed=1]
+	"outage":  (*campaign).stopConsumer, // first=a0 then=a1
 
 	// These need the option activity.
 	"pause":   (*campaign).pause,
@@ -143,6 +144,13 @@ func playCampaign(d *simulation, h history) {
 	c.pass(twoReconciliations)
 	c.resumeAll(step{"resume"})
 	c.awaitApps()
+
+	before := c.ledger.offeredAgain
+	c.addLeftovers()
+	if c.ledger.offeredAgain > before {
+		c.pass(twoReconciliations)
+	}
+
 	c.judgeAtRest()
 	c.judgeAnswers()
 	c.judgeFigures()
@@ -365,6 +373,15 @@ func (c *campaign) restart(s step) {
 	if away > time.Minute && slices.ContainsFunc(c.articles, c.heldBack) {
 		c.expectReminder()
 	}
+}
+
+// addLeftovers follows the notices, after which every granted unit must be sold or on sale.
+func (c *campaign) addLeftovers() {
+	c.setClocks()
+	outcome := c.offerLeftovers(step{"offer"})
+	c.notef("offer: %s", outcome)
+	c.expectf(!failed(outcome), "step: a command fails in a healthy shop: %s", outcome)
+
 }
 
 func (c *campaign) judgeAtRest() {

@@ -76,7 +76,7 @@ func (w *world) count(reconciliation string) []string {
 			c.countOffer(version, sums)
 		}
 	}
-	units := column[int64](w, `SELECT sum(total)::bigint FROM shop.stock`)[0]
+	units := w.goods()
 	c.expectf(units >= w.ledger.granted-w.ledger.maybeWithdrawn && units <= w.ledger.granted+w.ledger.maybeAdded+w.withdrawnUnitsLostTwice(),
 		"L2: the shop has other units than people have granted: it has %d, and the ledger %+v", units, w.ledger)
 	if len(c.excused) == 0 {
@@ -231,6 +231,11 @@ func (c *census) availableBeside(b bucket) (units int64) {
 		}
 	}
 	return units
+}
+
+// availableIn counts the available units of a version.
+func (c *census) availableIn(version int64) int64 {
+	return c.availableBeside(bucket{Scope: reservation.Scope{Version: version, Bucket: -1}})
 }
 
 // restoredAfterRelease lists the released reservations that lost both fence and record, and were then restored for a late

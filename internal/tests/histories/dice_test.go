@@ -67,7 +67,7 @@ func (w *world) playRandom(seed uint64, steps int) {
 	w.play(stepf("sale units=%d buckets=%d", pick(d, 2, 3, 5, 8, 30), pick(d, 1, 2, 2, 3)).
 		with("orders", pick(d, "", "", "versionless")).
 		with("returns", returns).
-		with("follow", []string{"", "", "down"}[seed%3]).
+		with("follow", []string{"off", "off", "down"}[seed%3]).
 		with("unsent", pick(d, "", "release")).
 		with("lost_message", pick(d, "", "release")))
 	w.dice = d
@@ -208,13 +208,18 @@ func (d *dice) transfer() history {
 	return d.by(operatorName, stepf("transfer %s to=%d units=%d", slotOf(from.Scope), to.Bucket, pick(d, 1, 1, 2, 4)), stepf("pass transfer by=%s", pick(d, daemons...)))
 }
 
-// roll helps an adopter along, whose roll takes two calls and needs every reservation decided.
+// roll is mostly helped along, because it needs every reservation decided. An adopter's takes two calls.
 func (d *dice) roll() history {
 	roll := stepf("roll buckets=%d", pick(d, 1, 2))
-	if d.w.played[0].option("orders") == "" || d.oneIn(4) {
+	if d.oneIn(4) {
 		return d.by(operatorName, roll)
 	}
-	return d.by(operatorName, append(d.w.deliveries(), step{"clock", "1h"}, stepf("pass fencer by=%s", pick(d, daemons...)), roll, roll)...)
+
+	steps := append(d.w.deliveries(), step{"clock", "1h"}, stepf("pass fencer by=%s", pick(d, daemons...)), roll)
+	if d.w.has("orders", "versionless") {
+		steps = append(steps, roll)
+	}
+	return d.by(operatorName, steps...)
 }
 
 // intervene lets go more often than it stops something, or little else would happen.

@@ -2,11 +2,9 @@ package histories
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -14,6 +12,8 @@ import (
 type ledger struct {
 	first   int64 // the oldest version whose units rolls have handed on to the one on sale
 	granted int64 // to that version and all since
+	// offeredAgain is the granted units that operators have added once more, because an earlier version had kept them.
+	offeredAgain int64
 	// A command that was cut off may or may not be carried out. So the grant may be higher or lower by so many units.
 	maybeAdded, maybeWithdrawn int64
 	unbooked                   []withdrawal // whose completion a restore has undone
@@ -71,18 +71,20 @@ func (w *world) offersTooMany() bool {
 	return available > newest.free()
 }
 
-// countOffer checks the version on sale against the shop's own tables, whatever the daemon has booked for it.
+// countOffer checks the version on sale against the shop's own tables, whatever the daemon has withheld from it.
 // Units may be kept only by cancelled orders, or for an operator to decide.
 func (c *census) countOffer(version int64, sums books) {
 	row := first(c.shelves(), func(s shelf) bool { return s.Version == version })
 	if row.Version == 0 { // somebody has opened it before its roll was finished
 		return
 	}
-	asked := slices.ContainsFunc(c.tasks, func(t task) bool {
-		return t.Kind == reconcile.CheckOffersTooFew || t.Kind == reservation.TaskReturnsWaiting
-	})
-	// An adopter moves what is free when the roll ends, which may be more than the roll had counted.
-	movedByHand := version > 1 && c.has("orders", "versionless")
-	c.expectf(sums.available+sums.idle >= row.free() || asked || movedByHand, "L2: a free unit is not on sale: Redis has %+v, the shop %+v", sums, row)
+
+	c.expectf(sums.available+sums.idle >= row.free(), "L2: a free unit is not on sale: Redis has %+v, the shop %+v", sums, row)
 	c.expectf(sums.available-sums.inClosed <= row.free(), "L2: Redis offers more than the shop has: Redis has %+v, the shop %+v", sums, row)
+
+	for _, old := range c.shelves() {
+		if old.Version < version && !c.excusesVersion(old.Version) {
+			c.expectf(old.free() == 0, "L2: a free unit stays in an old row, although the advice was followed: %+v", old)
+		}
+	}
 }

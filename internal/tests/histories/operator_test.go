@@ -3,6 +3,7 @@ package histories
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -89,58 +90,53 @@ func planTransfer(w *world, s step, donor []reservation.Scope) string {
 // roll begins a roll, or goes on with the one that was begun. It waits for undecided reservations only if the step says so.
 func (w *world) roll(s step) string {
 	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
-		prepared := column[int64](w, `SELECT DISTINCT activity_version FROM seckill.scope WHERE state = 'PREPARED'`)
-		var capIsHidden bool // the manual then asks for --old-stock-capped
-		for _, version := range prepared {
-			if w.has("orders", "versionless") || w.has("table", "own") {
-				w.moveOwnStock(version-1, version)
-			}
-			capIsHidden = w.has("view", "none") || w.hasOneRow() || !slices.ContainsFunc(w.shelves(), func(s shelf) bool { return s.Version == version-1 })
-		}
-		rolled, err := manager(d).Roll(ctx, sales.Roll{
+		w.writeRows()
+
+		request := sales.Roll{
 			Reopen:     strings.Fields(s.option("reopen")),
-			ActivityID: activity, Buckets: s.number("buckets"), Wait: w.span(cmp.Or(s.option("wait"), "1ns")), OldCapped: capIsHidden,
+			ActivityID: activity, Buckets: s.number("buckets"), Wait: w.span(cmp.Or(s.option("wait"), "1ns")),
 			Reconcile: w.settings.Reconcile,
-		}, operatorName, reason)
+		}
+		rolled, err := manager(d).Roll(ctx, request, operatorName, reason)
+
+		if errors.Is(err, sales.ErrJustRolled) { // the step is no repeat
+			request.To = column[int64](w, `SELECT max(activity_version) + 1 FROM seckill.scope`)[0]
+			rolled, err = manager(d).Roll(ctx, request, operatorName, reason)
+		}
+
+		w.stoppedRoll = slices.DeleteFunc(slices.Clone(rolled), func(r sales.RolledSKU) bool { return r.Totals == nil })
 		return fmt.Sprintf("%+v", rolled), err
 	})
 }
 
-// carry runs the commands that `status` shows for the units that rolled versions have left.
-func (w *world) carry(s step) string {
-	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
-		leftovers, err := d.Postgres.Leftovers(ctx)
-		w.must(err)
-		if w.has("orders", "versionless") { // carried units are no delivery
-			w.exec(`ALTER TABLE seckill.scope DISABLE TRIGGER follow`)
-			defer w.exec(`ALTER TABLE seckill.scope ENABLE TRIGGER follow`)
+// writeRows is the part of a roll that a shop with a row per version does itself. One whose orders name no version
+// ignores the printed totals, and moves whatever is free.
+func (w *world) writeRows() {
+	switch {
+	case w.has("orders", "versionless"):
+		for _, version := range column[int64](w, `SELECT DISTINCT activity_version FROM seckill.scope WHERE state = 'PREPARED'`) {
+			w.moveOwnStock(version-1, version)
 		}
-		var carried int64
-		for _, l := range leftovers {
-			if !l.Reference || l.NeedsFollow {
-				w.moveTotals(l.From.Version, l.To.Version, l.InOldRow())
-			}
-			command := manager(d).Adjustment
-			if l.NeedsFollow {
-				command = manager(d).FollowShop
-			}
-			done, err := command(ctx, sales.Adjustment{SupplyRequest: transfer.SupplyRequest{
-				Key: l.To, Units: l.Units, From: &l.From.Version, Actor: operatorName, Reason: fmt.Sprint("carried at step ", len(w.played)),
-			}})
-			if carried += done.Units; err != nil {
-				return carried, err
-			}
-		}
-		return carried, nil
-	})
+	case !w.hasOneRow():
+		w.writePrintedTotals(activity)
+	}
 }
 
-// moveTotals moves units between the totals of an own stock table. Without a view, the advice is to move only those that
-// the old row has restocked.
-func (w *world) moveTotals(from, to, units int64) {
-	w.exec(`UPDATE shop.stock SET total = total + CASE activity_version WHEN $1 THEN -moved ELSE moved END
-		FROM (SELECT least(CASE WHEN $4 THEN total - sold END, $3) AS moved FROM shop.stock WHERE activity_version = $1) AS old
-		WHERE activity_version IN ($1, $2) AND EXISTS (SELECT FROM shop.stock WHERE activity_version = $2)`, from, to, units, w.has("view", "none"))
+// writePrintedTotals writes what the last roll has printed. It moves the difference, because without a stock view the roll
+// does not know of a surplus or of missing goods.
+func (w *world) writePrintedTotals(activityID string) {
+	for _, r := range w.stoppedRoll {
+		totals := *r.Totals
+		if w.has("view", "none") {
+			row := column[[]int64](w, `SELECT ARRAY[total, sold] FROM shop.stock WHERE sku_id = $1 AND activity_version = $2`, r.SKUID, r.From)[0]
+			totals.New = min(totals.New, row[0]-row[1])
+			totals.Old = row[0] - totals.New
+		}
+
+		w.exec(`WITH old AS (UPDATE shop.stock SET total = $5 WHERE sku_id = $2 AND activity_version = $3)
+			INSERT INTO shop.stock VALUES ($1, $2, $4, $6)`, activityID, r.SKUID, r.From, r.To, totals.Old, totals.New)
+	}
+	w.stoppedRoll = nil
 }
 
 // switchMode turns the switch in every daemon, since each believes its last reading for a moment.

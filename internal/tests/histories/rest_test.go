@@ -26,9 +26,7 @@ func (w *world) comeToRest() {
 			w.play(step{"pass", job, "by=A"})
 			w.play(w.deliveries()...)
 		}
-		if w.settings.Returns.Enabled {
-			w.play(step{"pass", daemon.JobReselling, "by=A"})
-		}
+		w.play(step{"pass", daemon.JobReselling, "by=A"})
 		w.play(step{"pass", daemon.JobReconcileDeep, "by=A"})
 		reconciliation := w.outcomes[len(w.outcomes)-1]
 		chores := w.chores()
@@ -37,7 +35,7 @@ func (w *world) comeToRest() {
 			break
 		}
 		if round > 1 {
-			chores = slices.Concat(w.releaseLostOrders(), w.carryForDeficits(), chores)
+			chores = slices.Concat(w.releaseLostOrders(), chores)
 		}
 		w.play(chores...)
 	}
@@ -82,13 +80,16 @@ func (w *world) chores() (steps history) {
 			steps = append(steps, w.runbook(t)...)
 		}
 	}
-	if w.rolling() || w.toldToFinishRoll() || w.settings.Returns.Enabled && w.pausedByRoll() {
+	if w.rolling() || w.toldToFinishRoll() || w.pausedByRoll() {
 		roll := step{"roll"}
 		// A roll does not reopen what an operator has closed or paused, unless that operator says so.
 		if slices.ContainsFunc(w.played, func(s step) bool { return s.verb() == "state" && s.option("to") != "ACTIVE" }) {
 			roll = roll.with("reopen", sku)
 		}
 		steps = append(steps, roll)
+	}
+	if len(w.shelves()) > 1 {
+		steps = append(steps, step{"offer"})
 	}
 	return steps
 }
@@ -97,10 +98,6 @@ func (w *world) needsOperator(t task) bool {
 	switch t.Kind {
 	case reconcile.CheckOffersTooMany:
 		return w.offersTooMany()
-	case reservation.TaskReturnsWaiting: // an unfinished roll blocks stock adjustments, even while the sale is open
-		return column[bool](w, `
-			SELECT EXISTS (SELECT FROM seckill.scope JOIN seckill.scope_allocation USING (activity_id, sku_id, activity_version)
-			               WHERE state = 'ACTIVE' AND successor IS NOT NULL)`)[0]
 	case reconcile.CheckStateRegressed: // the daemon must reapply a lost pause or close
 		return t.Cause != "PAUSED>ACTIVE" && !strings.HasPrefix(t.Cause, "CLOSED>")
 	default:
@@ -117,14 +114,6 @@ func (w *world) releaseLostOrders() (steps history) {
 		}
 	}
 	return steps
-}
-
-// carryForDeficits follows the advice for an order without a unit, where a rolled version may have one left.
-func (w *world) carryForDeficits() history {
-	if slices.ContainsFunc(w.tasks(), func(t task) bool { return t.Kind == reconcile.CheckDeficit }) {
-		return history{{"carry"}}
-	}
-	return nil
 }
 
 // recounted are the tasks that a recount ends.

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/seckill/reconciler/reservation"
 )
 
 // returnMoves join the repertoire in a sale with returns.
@@ -55,6 +53,7 @@ func payLate(w *world, _ step, r *purchase) string {
 		return skipped(fmt.Sprint("the shop refunds it: ", err))
 	}
 	w.uncancel(r)
+	r.paidWithoutUnit = w.redis.status(r) == ""
 	return "done"
 }
 
@@ -72,21 +71,34 @@ func (w *world) checkReturn(r *purchase, since int) {
 	}
 }
 
-// countReturns checks that no cancelled order holds a unit in a bucket that is on sale.
+// countReturns checks that a cancelled order holds a unit in a bucket on sale only if nobody could use it: no order waits
+// for one, and Redis already offers all that the shop has free.
 func (c *census) countReturns(b bucket) {
 	if !c.settings.Returns.Enabled || b.State != "ACTIVE" && b.State != "PAUSED" {
 		return
 	}
-	wrongCounter := column[bool](c.world, `
-		SELECT sold <> (SELECT count(*) FROM shop.orders WHERE activity_version = $1 AND status <> 'CANCELLED')
-		FROM shop.stock WHERE activity_version = $1`, b.Version)
-	if !slices.Contains(wrongCounter, false) && c.asks(b.VersionID().Scope(0), "returns_waiting") {
+
+	offered := c.availableIn(b.Version)
+	var orderWaits bool
+	for _, r := range c.purchases {
+		if r.scope.Version != b.Version {
+			continue
+		}
+		if c.indexed(r) && !c.verdicts[r.id].ordered() {
+			offered++
+		}
+		orderWaits = orderWaits || (c.verdicts[r.id].active() && r.uncancelledAt > 0 && c.redis.status(r) == "" && !c.holdsUnprovedUnit(r))
+	}
+
+	row := first(c.shelves(), func(s shelf) bool { return s.Version == b.Version })
+	if offered >= row.free() && !orderWaits {
 		return
 	}
+
 	for _, r := range c.purchases {
 		if r.scope == b.Scope && c.verdicts[r.id].cancelled() {
-			status := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Reservation(r.scope, r.id), "status").Val()
-			c.expectf(status != "ORDER_CREATED", "L2: a cancelled order keeps its unit: %s in %s", r.name, slotOf(r.scope))
+			c.expectf(c.redis.status(r) != "ORDER_CREATED", "L2: a cancelled order keeps its unit: %s in %s; Redis offers %d, and the shop has %+v",
+				r.name, slotOf(r.scope), offered, row)
 		}
 	}
 }

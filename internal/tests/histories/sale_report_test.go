@@ -94,30 +94,49 @@ func (w *world) ownSaleReport() (total unitCount, buyers buyerCount) {
 	handed := func(version int64) figures.Count { // what a version got from those before it
 		return figures.Count(column[int64](w, `SELECT coalesce(allocated, total) FROM seckill.scope_allocation WHERE activity_version = $1`, version)[0])
 	}
-	var restocked figures.Count
+	var heldInRolled figures.Count
+	var paidLate figures.Count // orders beyond what the rolled versions have kept
 	for version, units := range byVersion {
 		if units.left == 0 { // a held unit that is pending withdrawal counts only as withdrawn
 			units.waiting -= min(units.waiting, w.pendingWithdrawal(version))
 		}
-		if version < newest { // what it has not sold or passed on stays with its cancelled orders
-			back := w.withheldNoLonger(version, units.sold)
-			restocked += back
-			stayed := handed(version) + back + figures.Count(c.adjusted(version)) - handed(version+1) - w.carriedFrom(version) - units.sold
-			units.left, units.waiting, units.cancelled = 0, 0, min(units.cancelled, max(stayed, 0))
+
+		total.toSell += w.adjustedBy("supply", version)
+		withheld := -w.adjustedBy("withheld", version)
+
+		if version < newest { // what it has not sold or passed on stays with its cancelled orders, or stays withheld
+			stayed := handed(version) + w.adjustedBy("supply", version) - handed(version+1) - units.sold
+			paidLate += max(-stayed, 0)
+
+			units.left = 0
+			units.waiting = 0
+			units.cancelled = min(units.cancelled, max(stayed, 0))
+			heldInRolled += units.cancelled
+			withheld = min(withheld, max(stayed-units.cancelled, 0))
 		}
-		total = unitCount{0, total.sold + units.sold, total.cancelled + units.cancelled, total.waiting + units.waiting, total.left + units.left, 0}
+
+		total.toSell -= withheld
+		total.sold += units.sold
+		total.cancelled += units.cancelled
+		total.waiting += units.waiting
+		total.left += units.left
 	}
-	total.toSell = restocked + figures.Count(w.played[0].number("units")+column[int64](w, `
-		SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply WHERE kind <> 'carried'`)[0])
+
+	// A unit that an operator has added again counts once.
+	again := min(figures.Count(w.ledger.offeredAgain), heldInRolled)
+	total.toSell -= again
+	total.cancelled -= again
+
+	// A unit that is withheld for such an order is simply sold.
+	total.toSell += figures.Count(w.played[0].number("units")) + min(paidLate, -w.adjustedBy("withheld", newest))
 	total.unexplained = total.toSell - total.sold - total.cancelled - total.waiting - total.left
 	return total, buyers
 }
 
-// withheldNoLonger counts the withheld units of a rolled version that its row in the reference shop has sold or passed on.
-func (w *world) withheldNoLonger(version int64, sold figures.Count) figures.Count {
-	return figures.Count(column[int64](w, `
-		SELECT greatest(-sum(sign(amount) * booked) - greatest((SELECT total FROM shop.stock WHERE activity_version = $1) - $2, 0), 0)::bigint
-		FROM seckill.stock_supply WHERE activity_version = $1 AND kind = 'withheld' AND EXISTS (TABLE seckill.reference_version)`, version, int64(sold))[0])
+// adjustedBy adds up a version's stock adjustments of one kind.
+func (w *world) adjustedBy(kind string, version int64) figures.Count {
+	return figures.Count(column[int64](w, `SELECT coalesce(sum(sign(amount) * booked), 0)::bigint FROM seckill.stock_supply
+		WHERE kind = $1 AND activity_version = $2`, kind, version)[0])
 }
 
 // onTheirWayTo counts the added units that a bucket has yet to take.
@@ -141,11 +160,6 @@ func (w *world) pendingWithdrawal(version int64) (units figures.Count) {
 		units += figures.Count(max(row.Units-moved, 0))
 	}
 	return units
-}
-
-func (w *world) carriedFrom(version int64) figures.Count {
-	return figures.Count(column[int64](w, `SELECT coalesce(sum((detail ->> 'units')::bigint), 0)::bigint FROM seckill.audit_log
-		WHERE action = 'supply_begun' AND detail -> 'from_version' = to_jsonb($1::bigint)`, version)[0])
 }
 
 // countPurchase counts a request if it made a reservation of which some trace names the sale.

@@ -19,7 +19,7 @@ type variant struct {
 
 // settingVariants are settings of the daemon, and the size of the shop's stock row.
 var settingVariants = []variant{
-	{"follow", []string{"", "down"}},
+	{"follow", []string{"off", "down"}},
 	{"fill", []string{"", "off"}},
 	{"spare", []string{"", "", "500"}}, // units that the shop's row has beyond those of the sale
 }
@@ -104,13 +104,20 @@ func (w *world) hasOneRow() bool {
 	return w.has("rows", "one") && w.has("table", "own") && !w.has("maker", "tool")
 }
 
-// poolStockRows makes shop.stock act as one row for the SKU, which the view shows under the newest version. The consumer
-// deducts by version, so all free units are kept in the newest row.
+// poolStockRows makes shop.stock act as one row for the SKU, with the recommended view. The consumer deducts by version,
+// so all free units are kept in the newest row.
 func (w *world) poolStockRows() {
 	w.exec(`
 		CREATE OR REPLACE VIEW seckill.stock_evidence AS
-			SELECT activity_id, sku_id, max(activity_version) AS activity_version, sum(total)::bigint AS total, sum(sold)::bigint AS sold
+			SELECT activity_id, sku_id, (SELECT max(activity_version) FROM seckill.scope_allocation) AS activity_version,
+			       sum(total)::bigint AS total, sum(sold)::bigint AS sold
 			FROM shop.stock GROUP BY 1, 2;
+		CREATE FUNCTION shop.next_row() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN
+			INSERT INTO shop.stock SELECT NEW.activity_id, NEW.sku_id, NEW.activity_version, sum(total - sold) FROM shop.stock;
+			UPDATE shop.stock SET total = sold WHERE activity_version < NEW.activity_version;
+			RETURN NULL;
+		END $$;
+		CREATE TRIGGER next_row AFTER INSERT ON seckill.scope_allocation FOR EACH ROW EXECUTE FUNCTION shop.next_row();
 		CREATE FUNCTION shop.pool() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
 		DECLARE newest bigint := (SELECT max(activity_version) FROM shop.stock);
 		BEGIN

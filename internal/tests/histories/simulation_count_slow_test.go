@@ -20,14 +20,12 @@ type stockBooks struct {
 	version int64               // that gateways sell
 	onSale  []reservation.Scope // its buckets
 
-	// beyond is how many of the ledger's units the version on sale did not open with. They were sold, or a roll left them behind.
-	beyond     int64
-	soldBefore int64           // the counters of the older versions when it opened
-	paidLate   int64           // the most by which those counters have risen since
-	unasked    int64           // units that late payments, failovers and damage have put on top of the grant
-	closed     map[string]bool // buckets that an operator has closed
-	evicted    map[*purchase]bool
-	freed      lasting // reservations whose unit could be on sale again
+	// beyond is how many of the ledger's units the version on sale has not got. They were sold, or a roll left them behind.
+	beyond  int64
+	unasked int64           // units that late payments, failovers and damage have put on top of the grant
+	closed  map[string]bool // buckets that an operator has closed
+	evicted map[*purchase]bool
+	freed   lasting // reservations whose unit could be on sale again
 }
 
 // followGateways begins the books of a version once gateways sell it.
@@ -36,8 +34,12 @@ func (d *simulation) followGateways() {
 	if current <= d.version {
 		return
 	}
-	d.version, d.onSale, d.beyond, d.soldBefore = current, nil, d.ledger.granted, 0
-	d.closed, d.paidLate = map[string]bool{}, 0
+
+	d.version = current
+	d.onSale = nil
+	d.closed = map[string]bool{}
+	d.beyond = d.ledger.granted - d.withheldAtOpening()
+
 	for bucket := int64(0); ; bucket++ {
 		scope := reservation.Scope{ActivityID: activity, SKUID: sku, Version: current, Bucket: bucket}
 		units, err := d.redis.HGet(d.ctx, reservation.DefaultKeyspace.Stock(scope), "initial").Int64()
@@ -46,21 +48,11 @@ func (d *simulation) followGateways() {
 		}
 		d.onSale, d.beyond = append(d.onSale, scope), d.beyond-units
 	}
-	for _, s := range d.shelves() {
-		if s.Version < current {
-			d.soldBefore += s.Sold
-		}
-	}
-	// With the reference shop, whoever rolls puts all that is free in the row on sale, even if that is more than the sale had.
-	if shelves := d.shelves(); len(shelves) > 1 && !d.has("table", "own") {
-		var row int64
-		for _, s := range shelves {
-			row += s.Total
-		}
-		more := max(row-d.ledger.granted, 0)
-		d.ledger.granted, d.beyond = d.ledger.granted+more, d.beyond+more
-	}
 }
+
+// withheldAtOpening is the units that the version on sale has got, and that Redis does not show. Whatever a roll has
+// lost is missing here too, and counts as left behind.
+func (d *simulation) withheldAtOpening() int64 { return -int64(d.adjustedBy("withheld", d.version)) }
 
 // A tally is one count of a shop in motion.
 type tally struct {
@@ -82,8 +74,12 @@ type tally struct {
 	unserved int64 // active orders without a unit in a bucket that an operator has closed: the sale report must name them
 	room     int64 // what Redis may offer at most
 	due      int64 // what it must offer at least
-	current  shelf
-	older    []shelf
+	quota    int64 // what it would have to offer if the shop had the goods
+	// leftBehind is the granted units that the shop has free, and that only an operator can add to the version on sale.
+	leftBehind int64
+	paidLate   int64 // of taken: see paidLateInEarlierRounds
+	current    shelf
+	older      []shelf
 
 	waiting, lacking []*purchase // buyers without an answer; orders without a unit
 	late             bool        // a buyer waits in a queue that may not drain before the reservation expires
@@ -91,6 +87,11 @@ type tally struct {
 
 // unsold are units that buyers could have, and cannot get.
 func (t tally) unsold() int64 { return t.due - t.offered - t.undecided - t.onItsWay }
+
+// short are units that stay off sale because the shop lacks them.
+func (t tally) short() int64 {
+	return t.quota - t.offered - t.undecided - t.onItsWay - max(t.unsold(), 0)
+}
 
 // excess are units that Redis offers or has promised, and that the shop lacks or nobody has granted.
 func (t tally) excess() int64 { return t.offered + t.pending - t.room }
@@ -198,7 +199,8 @@ func (d *simulation) count() tally {
 			t.onItsWay++
 		}
 	}
-	d.countStock(&t, takenHere+keptBack)
+	t.paidLate = d.paidLateInEarlierRounds(verdicts)
+	d.countStock(&t, takenHere, keptBack)
 	return t
 }
 
@@ -244,29 +246,33 @@ func (d *simulation) countUndecided(t *tally, r *purchase, open bool, v verdict,
 	return undecided
 }
 
-// countStock works out the most and the least that Redis should offer. gone are the units of the version on sale that it cannot.
-func (d *simulation) countStock(t *tally, gone int64) {
-	var freeBefore, restocked int64
+// countStock works out the most and the least that Redis should offer. The version on sale cannot offer the units that its
+// orders have taken, nor those that are kept back.
+func (d *simulation) countStock(t *tally, takenHere, keptBack int64) {
+	var goods int64
 	for _, s := range d.shelves() {
 		if s.Version == d.version {
 			t.current = s
+			goods += s.free()
 		} else if s.Version < d.version {
-			t.older, freeBefore, restocked = append(t.older, s), freeBefore+s.free(), restocked-s.Sold
+			t.older = append(t.older, s)
+			goods += s.free()
 		}
 	}
-	restocked += d.soldBefore
-	d.paidLate = max(d.paidLate, -restocked)
-	t.room = max(d.ledger.granted-t.taken+t.masking, 0)
+	if len(t.older) > 0 && d.ledger.first == 1 && !d.hasOneRow() { // the first row keeps what was never on sale
+		goods -= min(d.sale.number("spare"), t.older[0].free())
+	}
+
+	unsold := d.ledger.granted - t.taken
+	t.room = max(unsold+t.masking, 0)
 	if !d.has("view", "none") { // without it the daemon cannot know what the shop has
+		t.room = max(unsold+t.masking+t.paidLate, 0)
 		t.room = min(t.room, t.current.free())
 	}
-	owed := d.ledger.granted - d.beyond - gone
-	if carries := d.settings.Returns.Enabled && !d.has("table", "own") && !d.has("view", "none"); carries {
-		t.due = min(owed+restocked, t.current.free()+min(freeBefore, max(restocked, 0)))
-	} else {
-		t.due = min(owed-d.paidLate, t.current.free())
-	}
-	t.due = min(t.due, d.ledger.granted-t.taken)
+
+	t.quota = min(d.ledger.granted-d.beyond-takenHere-keptBack, unsold)
+	t.due = min(t.quota, t.current.free())
+	t.leftBehind = min(unsold, goods) - keptBack - max(t.quota, 0)
 }
 
 func (t tally) String() string {

@@ -31,7 +31,8 @@ type event struct {
 
 const faultTimes = "for=40s|200s|300s"
 
-// events are the steps of a simulation, beside "wait 90s", and "harmed KIND" and "reported CONDITION", which say what must have been seen.
+// events are the steps of a simulation, beside "wait 90s", "offer", which adds the units that `status` advises,
+// and "harmed KIND" and "reported CONDITION", which say what must have been seen.
 var events = map[string]event{
 	// Trade.
 	"rush":   {do: rush, draws: []string{"n=30|200"}},
@@ -91,6 +92,8 @@ func (d *simulation) happen(s step) {
 		d.expectReported(s.subject())
 	case s.verb() == "explained":
 		d.expectCausesNamed()
+	case s.verb() == "offer":
+		d.addLeftovers()
 	case !known:
 		d.t.Fatalf("%q is no step of a day: see day_events_slow_test.go", s)
 	case e.ambush && d.sale.number("unpaid") > 0:
@@ -253,14 +256,16 @@ func rollSale(d *simulation, s step) string {
 	})
 }
 
-// rollThrough rolls as docs/operate/rolls.md says, which takes two commands with a stock table of one's own.
+// rollThrough rolls as docs/operate/rolls.md says, which takes a second command only if the first has stopped.
 func (d *simulation) rollThrough(s step) string {
 	if t := d.count(); !t.selling {
 		return skipped("the sale is over")
 	}
 	s = s.with("wait", "90s")
 	outcome := d.byHand(s)
-	if d.has("table", "own") && !failed(outcome) {
+	if d.rolling() && !failed(outcome) {
+		needsShop := d.has("table", "own") && (!d.hasOneRow() || d.has("view", "none"))
+		d.expectf(needsShop || d.has("maker", "tool"), "step: a roll stops although the shop has nothing to do: %s", outcome)
 		outcome = d.byHand(s)
 	}
 	d.followGateways()

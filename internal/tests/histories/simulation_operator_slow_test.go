@@ -40,6 +40,9 @@ type operator struct {
 	decided   []*purchase // those who waited for it
 }
 
+// readsNoticesEvery is the number of seconds after which the operator of a healthy shop looks for units to add.
+const readsNoticesEvery = 150
+
 // attend comes soon when the phone rings. Without a notification the operator reads the status summary only now and then.
 func (d *simulation) attend(ctx context.Context) {
 	pace := 30 * time.Second
@@ -53,6 +56,9 @@ func (d *simulation) attend(ctx context.Context) {
 		if time.Now().Before(d.asleepUntil.Add(time.Second)) {
 			time.Sleep(time.Until(d.asleepUntil.Add(time.Second)))
 			continue
+		}
+		if d.second()%readsNoticesEvery == 0 && d.level == good {
+			d.addLeftovers()
 		}
 		for len(d.errands) > 0 {
 			d.errands[0]()
@@ -77,8 +83,8 @@ func (d *simulation) errand(s step, do func() string) string {
 		outcome := do()
 		d.notef("person: %s: %s", s, outcome)
 		refusedWithdrawal := s.verb() == "supply" && s.number("units") < 0 // buyers may have been faster
-		// With an own stock table, a roll cannot end before silent declines expire (docs/operate/rolls.md).
-		heldBySilence := d.has("table", "own") && strings.Contains(outcome, "of them are older than") && d.count().silent > 0
+		// A roll cannot end before silent declines expire (docs/operate/rolls.md).
+		heldBySilence := strings.Contains(outcome, "of them are older than") && d.count().silent > 0
 		d.expectf(!failed(outcome) || !healthy || refusedWithdrawal || heldBySilence, "step: a command fails in a healthy shop: %s: %s", s, outcome)
 	})
 	return "asked for"
@@ -133,6 +139,8 @@ func (d *simulation) answer() {
 		}
 	} else if query, isGroup := strings.CutPrefix(next.Path, "/tasks/group?"); isGroup {
 		acted = d.followGroup(query)
+	} else if strings.Contains(next.Detail, "If the goods are gone") && d.last.current.Total == 0 && len(d.planned) == 0 {
+		d.closeAll()
 	} else {
 		acted = d.follow(next.Detail, func() bool { return true })
 	}
@@ -200,6 +208,9 @@ func (d *simulation) followTask(id string) (acted bool) {
 		acted = d.follow(text, open) || acted
 		if strings.Contains(text, "Create the `seckill.stock_evidence` view") && d.has("view", "none") && recent(d.refusalAt) {
 			d.showStock()
+		}
+		if strings.Contains(text, "withdraw as many from it") && d.has("view", "none") {
+			d.withdrawForLatePayments()
 		}
 		if strings.Contains(text, "raise the counter to the number of active orders") && len(d.faults) == 0 {
 			d.raiseCounters()
@@ -394,8 +405,7 @@ func (d *simulation) approveTask(id, action string, all bool) string {
 	}
 	outcome := d.inConsole("tasks/"+id, map[string]string{"action": action, "reason": reason, "fingerprint": shown.Fingerprint}, &done)
 	d.lastCommand = time.Now()
-	books := shown.Task.Kind == reservation.TaskReturnsWaiting
-	if (books || shown.Task.Kind == reconcile.CheckSoldMismatch && action == "accept") && !failed(outcome) {
+	if shown.Task.Kind == reconcile.CheckSoldMismatch && action == "accept" && !failed(outcome) {
 		d.acceptedDifference[d.version] = d.count().current.difference()
 	}
 	return fmt.Sprintf("%s %v", outcome, slices.Compact(done.Report.Proposals))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -48,6 +49,7 @@ type judge struct {
 	watchUntil    time.Time // what an event does may take so long to show
 
 	impacts, drifts     lasting
+	unsaid              lasting           // reasons for which units are off sale without a line in the status
 	conditions          lasting           // of the status summary, that are true
 	affected            []string          // the kinds of customer impact that have lasted too long
 	reported            map[string]string // customer impacts from before the last restart, with their conditions
@@ -109,6 +111,8 @@ func (d *simulation) check() {
 	d.judgeConditions(h)
 	d.judgeRestart(h)
 	d.judgeDrift(t)
+	d.judgeNotices(t, h)
+	d.judgeLatePayments(t)
 	d.judgeNotifications()
 	d.judgeAllClear(h)
 	d.judgeDecision()
@@ -118,7 +122,7 @@ func (d *simulation) check() {
 	d.expectf(h.Level == good || unmeasured || d.explained(shown) || recent(d.taskAt), "calls: the headline of a healthy shop is not good: %s", h)
 }
 
-// correctedAutomatically is by how much the counter may be above the orders without a task, with returns on.
+// correctedAutomatically is by how much the counter may be above the orders without a task.
 const correctedAutomatically = 5
 
 // fewBuyers is how many silent buyers never need an operator, however small the sale.
@@ -132,13 +136,14 @@ func (d *simulation) noteCauses(t tally) {
 		}
 	}
 	difference := t.current.difference()
-	books := d.settings.Returns.Enabled && t.selling && difference >= 0 && difference <= correctedAutomatically
+	corrected := t.selling && difference >= 0 && difference <= correctedAutomatically
 	d.allow(d.lastingCause)
 	note(outage, len(d.faults) > 0 || t.paused || t.late)
-	note(decision, difference != 0 && !books || slices.ContainsFunc(t.older, func(s shelf) bool { return s.difference() != 0 }))
+	note(decision, (difference != 0 && !corrected) || slices.ContainsFunc(t.older, func(s shelf) bool { return s.difference() != 0 }))
 	note(decision, t.silent > fewBuyers)
 	note(decision, t.expired > 0 || t.taken > d.ledger.granted)
 	note(decision, d.has("view", "none") && recent(d.refusalAt)) // the daemon cannot see why the shop refuses
+	note(decision, d.has("view", "none") && t.paidLate > 0)      // nor whether the shop has goods for a late payment
 	note(shown, len(t.lacking)+len(t.waiting) > 0 || len(d.backlog()) > 0 || t.excess() > 0)
 }
 
@@ -265,6 +270,8 @@ func (d *simulation) judgeTasks() {
 		chosen := t.Cause == reservation.CauseSoldOut && !d.settings.Returns.Enabled || t.Kind == reservation.TaskReturnStorm && d.has("view", "none")
 		// The daemon always has the right database, topic and message. A false halt would explain itself by the harm it does.
 		d.expectf(t.Kind != reservation.TaskControlFailed, "calls: a sanity check fails in a correct installation: %s", name)
+		asksToWithhold := t.Kind == reconcile.CheckOffersTooMany && t.Cause == reconcile.CauseShopHasFewer
+		d.expectf(!asksToWithhold || d.has("follow", "off") || d.has("maker", "tool"), "calls: a shortage opens a task, although the daemon may follow it: %s", d.last)
 		d.expectf(chosen || d.explained(decision), "calls: a task opens although there is nothing to decide: %s; %s", name, d.last)
 	}
 }
@@ -295,9 +302,8 @@ func (d *simulation) expectCausesNamed() {
 func (d *simulation) judgeDrift(t tally) {
 	var seen []string
 	if difference := t.current.difference(); t.selling && !d.has("view", "none") && !d.stands("hang") && !d.awaitsFirstBuyer() {
-		accepted := d.acceptedDifference[d.version]
-		if difference < min(accepted, 0) || difference > t.current.Cancelled+max(accepted, 0) && !d.settings.Returns.Enabled { // such a shop need not restock
-			seen = append(seen, "the counter differs from the orders")
+		if difference < min(d.acceptedDifference[d.version], 0) { // a higher counter only lowers the free stock
+			seen = append(seen, "the counter is below the orders")
 		}
 		if t.excess() > 0 && t.offered > 0 {
 			seen = append(seen, "Redis offers too many")
@@ -416,11 +422,13 @@ func (d *simulation) evening() {
 	}
 	d.closing = true
 	d.settle()
+	d.addLeftovers()
 	d.happen(step{"compare"})
 	d.watchUntil = time.Now().Add(4 * pollInterval * time.Second)
 	if d.settle(); len(d.breaks) > 0 {
 		return
 	}
+	d.expectf(!d.last.selling || d.last.leftBehind <= 0, "notices: following the advice leaves units off sale: %d; %s; %v", d.last.leftBehind, d.last, d.last.older)
 	d.judgeReconciliations()
 	d.judgeSaleReport()
 	if d.last.selling && len(d.scopes(fmt.Sprint("v", d.version))) > 0 {

@@ -28,17 +28,17 @@ var verbs = map[string]func(*world, step) string{
 	"pass": (*world).pass, // JOB by=A|B [send=FATE]
 
 	// An operator.
-	"sale":     (*world).createSale,    // units=5 buckets=2 [orders=versionless] [unsent=release] [lost_message=release] [returns=on]
-	"approve":  (*world).approve,       // KIND in=v1b0 [action=accept]; also the way to a recount
-	"state":    ofScopes(changeState),  // v1b0 to=PAUSED
-	"hold":     ofScopes(hold),         // v1b0
-	"unhold":   ofScopes(hold),         // v1b0
-	"transfer": ofScopes(planTransfer), // v1b0 to=1 units=2
-	"supply":   ofScopes(adjustment),   // v1 units=-2 [delivery=1]; the same words again repeat it
-	"roll":     (*world).roll,          // [buckets=2] [reopen=sku]
-	"carry":    (*world).carry,         // the units that rolled versions have left
-	"place":    (*world).placeOrders,   // v1b0: names the versions that its task order_without_version asks for
-	"mode":     (*world).switchMode,    // observe|act
+	"sale":     (*world).createSale,     // units=5 buckets=2 [orders=versionless] [unsent=release] [lost_message=release] [returns=on]
+	"approve":  (*world).approve,        // KIND in=v1b0 [action=accept]; also the way to a recount
+	"state":    ofScopes(changeState),   // v1b0 to=PAUSED
+	"hold":     ofScopes(hold),          // v1b0
+	"unhold":   ofScopes(hold),          // v1b0
+	"transfer": ofScopes(planTransfer),  // v1b0 to=1 units=2
+	"supply":   ofScopes(adjustment),    // v1 units=-2 [delivery=1]; the same words again repeat it
+	"roll":     (*world).roll,           // [buckets=2] [reopen=sku]
+	"offer":    (*world).offerLeftovers, // follows the advice of `status` for the cancelled orders of earlier versions
+	"place":    (*world).placeOrders,    // v1b0: names the versions that its task order_without_version asks for
+	"mode":     (*world).switchMode,     // observe|act
 
 	// Time and the network.
 	"clock":  (*world).moveClock, // 20m, or -20m

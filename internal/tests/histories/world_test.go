@@ -19,6 +19,7 @@ import (
 	"github.com/seckill/reconciler/internal/demo/shop"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -51,6 +52,10 @@ type world struct {
 	dice      *dice          // nil in a replay
 	intercept func(*process) // connects its daemon to the simulation
 
+	stoppedRoll []sales.RolledSKU // whose totals the shop has yet to write
+
+	addedAgain map[string]int64 // the ledger's offeredAgain, by SKU
+
 	ledger    ledger
 	purchases []*purchase
 	mode      string
@@ -79,6 +84,7 @@ type purchase struct {
 	forgotten     int  // how often that has happened. Each time it may take a unit once more.
 
 	restoredWithoutUnit bool
+	paidWithoutUnit     bool // its unit had been returned before its last late payment
 }
 
 // A site is where a world's services are. Making one leaves no connection open. No name server answers, since RocketMQ is a model.
@@ -113,7 +119,7 @@ func (s site) world(t *testing.T, c config.Config) *world {
 	c.Redis.Addrs, c.Postgres.URL, c.RocketMQ.NameServers = []string{s.redis}, s.daemon, []string{s.nameServer}
 	w := &world{
 		t: t, ctx: context.WithoutCancel(t.Context()), mode: config.ModeAct, db: saletest.Pool(t, s.superuser), shop: saletest.Pool(t, s.shop),
-		settings: c, processes: map[string]*process{}, damaged: map[string]bool{},
+		settings: c, processes: map[string]*process{}, damaged: map[string]bool{}, addedAgain: map[string]int64{},
 	}
 	w.intercept = func(p *process) { w.must(p.daemon.Intercept(p, p)) }
 	w.redis = &master{Client: w.redisClient(), w: w, scripts: map[string]script{}, log: map[string][]write{}}

@@ -10,7 +10,8 @@
 //	returns_test.go       the units of cancelled orders, also of those that are paid after all
 //	late_payments_test.go orders that are paid after a close or a roll
 //	recipients_test.go    the units that such orders get from another bucket
-//	debts_test.go         the units that such orders take from the version on sale
+//	stock_rule_test.go    withholding, returning and restoring, by two writers and under a wrong order view
+//	rounds_test.go        the quotas after a roll, and late payments of the old round
 //	rolled_back_test.go   the approved release of orders that the shop has deleted
 //	count_test.go         whether the quick reconciliation can tell drift from returns
 //	restore_test.go       whether a lost order takes a unit, after a manual edit of the counter
@@ -24,7 +25,7 @@
 //	sold_out_test.go      when a read may answer SOLD_OUT in place of the script
 //	transfers_test.go     units that move between two Redis nodes
 //	adjustments_test.go   stock that is added or withdrawn, beside a roll and an older daemon's recount
-//	offer_test.go         how many units Redis offers, given the shop's stock
+//	offer_test.go         the stock rule with two buckets, lost keys and all jobs
 //
 // All but the last visit every state that can be reached. In each they check what must always hold; then they let all
 // actors crash, start again and work until nothing changes, and check what must hold at rest. The last has too many

@@ -42,6 +42,13 @@ func (s *steps[S]) try(what, whom string, change func(*S)) {
 	}
 }
 
+// when offers a step if it is possible.
+func (s *steps[S]) when(possible bool, what, whom string, change func(*S)) {
+	if possible {
+		s.try(what, whom, change)
+	}
+}
+
 func (s *steps[S]) after(model rules[S], state S) []step[S] {
 	s.from, s.all = state, s.all[:0]
 	model.next(s)

@@ -16,8 +16,8 @@ func TestLatePayments(t *testing.T) {
 
 		"hand-overs stop at the close":   {breaks: "false alarm", model: m{stopsAtClose: true}},
 		"a moved unit is handed over":    {breaks: "has moved", model: m{forces: true, ignoresMoves: true}},
+		"the old quota stays whole":      {breaks: "silently oversold", model: m{forces: true, keepsQuota: true}},
 		"an archived order frees a unit": {breaks: "has moved", model: m{forces: true, archives: true, countsOrdersOnly: true}},
-		"each version is judged alone":   {breaks: "silently oversold", model: m{forces: true, judgesAlone: true}},
 	})
 }
 
@@ -26,7 +26,7 @@ type latePaymentRules struct {
 	archives  bool // the shop may archive a closed version's orders; only then is its counter visible
 	failsOver bool
 
-	stopsAtClose, ignoresMoves, countsOrdersOnly, judgesAlone bool // planted faults
+	stopsAtClose, ignoresMoves, countsOrdersOnly, keepsQuota bool // planted faults
 }
 
 const rolledStock, rolledBuyers = 2, 3
@@ -93,7 +93,6 @@ func (m latePaymentRules) next(s *steps[rolledSale]) {
 	}
 	when(true, "the version is closed", func(w *rolledSale) { w.closed = true })
 	when(now.closed && !now.rolled, "it is rolled", func(w *rolledSale) { w.rolled, w.moved = true, max(rolledStock-w.sold, 0) })
-	when(now.rolled && now.sold < now.kept(), "a leftover is carried", func(w *rolledSale) { w.moved++ })
 	when(now.resold < now.moved, "the next version sells", func(w *rolledSale) { w.resold++ })
 	when(m.failsOver && !now.replicaStopped, "the replica stops here", func(w *rolledSale) { w.replica, w.replicaStopped = w.redis, true })
 	when(now.replicaStopped, "Redis fails over", func(w *rolledSale) { w.redis = w.replica })
@@ -161,8 +160,6 @@ func (m latePaymentRules) violation(w rolledSale) string {
 // notifies stands for the checks deficit, oversold and sold_mismatch.
 func (m latePaymentRules) notifies(w *rolledSale) bool {
 	orders, waiting := w.count()
-	if !m.judgesAlone {
-		orders += w.resold
-	}
-	return waiting > 0 || orders > rolledStock || m.archives && w.sold > w.kept()
+	quota := w.kept() + w.moved*oneIf(m.keepsQuota)
+	return waiting > 0 || orders > quota || (m.archives && w.sold > w.kept())
 }

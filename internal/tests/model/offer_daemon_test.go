@@ -2,7 +2,10 @@
 
 package model
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // offerDaemon has the rules that [TestWhatRedisOffers] tries.
 type offerDaemon struct {
@@ -15,21 +18,22 @@ var offerJobs = [...]func(offerDaemon){offerDaemon.restore, offerDaemon.settle, 
 
 // reading is the shop's numbers from one snapshot, with the journal and the count.
 type reading struct {
-	total, sold, active    int
-	unknown                bool // some order's status is
-	units                  int
-	withheld, followed     int // taken out, net
-	writtenOff             int // the part of the followed units that the daemon may put back
-	corrected, corrections int
-	idle                   int // unsold in a closed bucket, or reserved for nobody
-	holding                int // kept by cancelled orders
-	short                  [2]bool
+	total, sold, active int
+	unknown             bool // some order's status is
+	units, withheld     int
+	revision            int
+	idle                int // unsold in a closed bucket, or reserved for nobody
+	holding             int // kept by cancelled orders
+	short               bool
 }
 
-func (r reading) difference() int { return r.sold - r.active }
-func (r reading) free() int       { return max(r.total-max(r.sold, r.active), 0) }
-func (r reading) small() bool {
-	return min(r.corrected, 0) <= r.difference() && r.difference() <= max(r.corrected, correctedAutomatically)
+// gap is the target minus the offer.
+func (r reading) gap() int {
+	free := r.total - max(r.sold, r.active)
+	target := min(r.units+r.withheld-r.active, free)
+	offered := r.units - r.active - r.holding - r.idle
+
+	return max(target, 0) - offered
 }
 
 // read begins again if the undecided reservations of a closed bucket change meanwhile.
@@ -50,14 +54,13 @@ func (d offerDaemon) read() reading {
 	}
 	r := reading{
 		total: d.total, sold: d.sold, active: len(d.where(d.active)), unknown: len(d.where(d.unknown)) > 0,
-		units: d.units(), withheld: -d.rows("withheld"), followed: -d.rows("followed"), corrected: d.corrected, corrections: d.corrections,
+		units: d.units(), withheld: -d.rows("withheld"), revision: d.revision,
 	}
-	r.writtenOff = min(d.writtenOff, r.followed)
 	if d.fault == unknownIsCancelled {
 		r.active, r.unknown = len(d.where(d.active, not(d.unknown))), false
 	}
 	for b := range d.redis {
-		r.short[b] = d.deviation(b)+len(d.where(d.in(b), d.noted)) < 0 && d.fault != returnsWhenShort
+		r.short = r.short || (d.deviation(b)+len(d.where(d.in(b), d.noted)) < 0 && d.fault != returnsWhenShort)
 		if b == 1 && closed {
 			r.idle += max(d.allocated[b]+d.rows("", b)-len(d.where(d.in(b), d.active))-len(d.where(d.in(b), d.undecided, not(d.ordered))), 0)
 		} else {
@@ -67,137 +70,68 @@ func (d offerDaemon) read() reading {
 	return r
 }
 
-type correction struct {
-	difference, withheld, followed int // the last two are units that Redis gains
-	writtenOff                     int // the part of followed that needs no operator
-	tooMany                        int // units that returns must write off first
-	tasks                          []string
-	mayReturn                      bool
-}
+// decide returns by how much the version's units change, and how many units of cancelled orders have room.
+func (d offerDaemon) decide(r reading) (change, room int) {
+	gap := r.gap()
 
-// decide is the one change: Redis gives up what the shop lacks, and gains the smaller of the gap and what was withheld.
-func (d offerDaemon) decide(r reading) correction {
-	b := correction{difference: r.corrected}
-	ask := func(task string) { b.tasks = append(b.tasks, task) }
 	switch {
-	case r.unknown:
-		ask("returns_waiting")
-		return b
-	case !d.returns:
-	case d.approved || r.small():
-		b.difference = r.difference()
-	default:
-		ask("returns_waiting")
+	case r.unknown || r.short:
+		return 0, 0
+	case gap <= 0:
+		return gap, 0
+	case d.returns:
+		room = min(gap, r.holding)
 	}
-	offered := func(returning bool) int { return r.units - r.active - r.idle - r.holding*int(oneIf(!returning)) }
-	returning := d.returns && b.difference == r.difference()
-	if lacks := min(max(offered(returning)-r.free(), -r.withheld), max(offered(returning), 0)); lacks > 0 {
-		explained := max(r.difference(), 0) * int(oneIf(d.returns))
-		if returning || d.follow || d.approved {
-			b.withheld = max(-lacks, min(r.withheld-explained, 0))
-		}
-		b.tooMany = lacks + b.withheld
-		b.mayReturn = returning && r.corrected == r.difference() && b.withheld == 0
-		if d.follow || d.approved {
-			b.followed = -b.tooMany
-		}
-		if b.tooMany+b.followed > r.holding*int(oneIf(returning)) {
-			ask("offers_too_many")
-		}
-		return b
-	}
-	gap := max(r.free()-offered(d.returns), 0)
-	withheld := min(gap, max(r.withheld, 0))
+
 	if d.fault == noCapByTheJournal {
-		withheld = gap
+		return r.total - r.sold - (r.units - r.active), room
 	}
-	followed := min(gap-withheld, r.followed)
-	b.mayReturn = returning && (r.corrected == r.difference() || d.fault == raisesWhileCorrecting)
-	if (b.mayReturn || !d.returns && d.approved) && r.short == [2]bool{} {
-		b.withheld = withheld
-		b.writtenOff = min(followed, r.writtenOff)
-		b.followed = b.writtenOff
-	}
-	switch {
-	case d.approved:
-		b.followed = followed
-	case d.fault == noTaskForTooFew:
-	case followed > b.followed, withheld > 0 && !d.returns: // without returns, no job puts withheld units back
-		ask("offers_too_few")
-	}
-	return b
+	return min(gap-room, r.withheld), room
 }
 
-// correct is one transaction. It is void if another has come since the reading.
-func (d offerDaemon) correct(r reading, b correction) (done bool) {
-	stale := r.corrections != d.corrections || r.units != d.units()
-	if stale && d.fault != noRevisionCheck {
-		return false
-	}
-	for _, change := range []row{{kind: "withheld", units: b.withheld}, {kind: "followed", units: b.followed}} {
-		for range max(change.units, -change.units) {
-			d.journal = append(d.journal, row{change.kind, d.pick(d.selling()...), max(-1, min(change.units, 1))})
-		}
-	}
-	d.writtenOff = r.writtenOff - b.writtenOff
-	d.corrected = b.difference
-	d.corrections++
-	return true
-}
-
+// settle withholds or restores, in one transaction. That is void if another has come since the reading.
 func (d offerDaemon) settle() {
 	r := d.read()
 	d.pause()
-	b := d.decide(r)
-	if growth := b.difference - r.corrected; d.booksPart && growth > 0 && b.withheld < 0 {
-		recent := d.random.IntN(growth)
-		b.difference -= recent
-		b.withheld = min(b.withheld+recent+r.holding*int(oneIf(recent > 0)), 0)
+	change, _ := d.decide(r)
+
+	needsApproval := !d.follow && r.withheld-change > withheldUnasked && change < 0 && !d.approved
+	d.asks = r.unknown || (needsApproval && d.fault != noTaskForTooMany)
+	stale := r.revision != d.revision || r.units != d.units()
+	if change == 0 || needsApproval || (stale && d.fault != noRevisionCheck) {
+		return
 	}
 
-	d.tasks = b.tasks
-	if b.withheld != 0 || b.followed != 0 || b.difference != r.corrected {
-		d.correct(r, b)
+	for range max(change, -change) {
+		d.journal = append(d.journal, row{"withheld", d.pick(d.selling()...), cmp.Compare(change, 0)})
 	}
+	d.revision++
 }
 
-// putBack returns the units of cancelled orders.
+// putBack returns the units of the cancelled orders that have room, which goes to the oldest purchases.
 func (d offerDaemon) putBack() {
+	if !d.returns || (d.returning && !d.twoWriters) {
+		return
+	}
+	d.returning = true
+	defer func() { d.returning = false }()
+
 	seen := map[int]offerRecord{}
 	for _, x := range d.where(d.holding, not(d.undecided), func(x int) bool { return !d.closed(d.purchases[x].bucket) }) {
 		seen[x] = d.home(x).records[x]
 	}
 	d.pause()
+
+	_, room := d.decide(d.read())
 	due := d.where(d.cancelled, func(x int) bool { return seen[x].written > 0 })
-	d.pause()
-	r := d.read()
-	if !d.returns || !d.decide(r).mayReturn {
-		return
+	if d.fault != returnsNeedNoRoom {
+		due = due[:min(room, len(due))]
 	}
-	if !d.writeOff(r, len(due)) {
-		return
-	}
+
 	for _, x := range due {
-		if b := d.purchases[x].bucket; !r.short[b] {
-			d.handOver(b, func() bool { return d.redis[b].records[x] == seen[x] }, func() { d.drop(x) })
-		}
+		b := d.purchases[x].bucket
+		d.handOver(b, func() bool { return d.redis[b].records[x] == seen[x] }, func() { d.drop(x) })
 	}
-}
-
-// writeOff books a withdrawal for those of so many returns whose units the total has lost. It reports whether they may go on.
-func (d offerDaemon) writeOff(r reading, returns int) bool {
-	tooMany := d.decide(r).tooMany
-	if tooMany == 0 || returns == 0 || d.fault == noWriteOff {
-		return true
-	}
-
-	units := min(tooMany, returns, r.holding)
-	if units < tooMany && units < returns {
-		return false
-	}
-	d.pause()
-
-	return d.correct(r, correction{difference: r.corrected, followed: -units, writtenOff: -units})
 }
 
 func (d offerDaemon) release() {

@@ -25,17 +25,15 @@ const (
 func TestWhatRedisOffers(t *testing.T) {
 	t.Parallel()
 	shops := map[string]offerShop{
-		"healthy":            {events: healthy + "payLate close unmap remap", neverLowered: true, noTask: true},
-		"evicting":           {events: healthy + "evict evict", neverLowered: true, noTask: true},
-		"a job of its own":   {events: healthy + "giveBack", neverLowered: true, neverShort: true},
-		"gentle":             {events: gentle, neverFollowed: true, neverShort: true},
-		"late":               {events: "buy buy consume consume confirm confirm refund refund refund restock restock", neverFollowed: true, neverShort: true},
-		"moving shortage":    {events: gentle + "refund refund", booksPart: true, neverFollowed: true, neverShort: true},
-		"regular orders":     {events: rough + "staff staff", booksPart: true},
-		"write-offs":         {events: healthy + "break break", neverShort: true, noTask: true},
-		"rough":              {events: rough},
-		"failover":           {events: rough + "rollBack evict", mayExceedGrant: true},
-		"upgrade from 0.3.0": {events: rough, tooManyPutBack: true, mayExceedGrant: true},
+		"healthy":          {events: healthy + "payLate close unmap remap", twoWriters: true, neverLowered: true, noTask: true},
+		"evicting":         {events: healthy + "evict evict", twoWriters: true, neverLowered: true, noTask: true},
+		"a job of its own": {events: healthy + "giveBack", twoWriters: true, neverLowered: true, neverShort: true},
+		"gentle":           {events: gentle, neverLowered: true, neverShort: true},
+		"late":             {events: "buy buy consume consume confirm confirm refund refund refund restock restock", neverLowered: true, neverShort: true},
+		"regular orders":   {events: rough + "staff staff", twoWriters: true},
+		"write-offs":       {events: healthy + "break break", neverShort: true, noTask: true},
+		"rough":            {events: rough, twoWriters: true},
+		"failover":         {events: rough + "rollBack evict", twoWriters: true, mayExceedGrant: true},
 	}
 	histories := map[bool]int{false: 150, true: 4000}[*large]
 	run := func(name string, shop offerShop, fault offerFault, histories int, breaks string) {
@@ -53,49 +51,46 @@ func TestWhatRedisOffers(t *testing.T) {
 		run(name, shop, "", histories, "")
 	}
 	for fault, in := range map[offerFault]struct{ shop, breaks string }{
-		noCapByTheJournal:     {"gentle", "granted"},
-		raisesWhileCorrecting: {"late", "does not have back"},
-		noRevisionCheck:       {"gentle", "granted"},
-		debtOnlyInItsBucket:   {"gentle", "does not have back"},
-		closedBucketOffers:    {"rough", "target"},
-		unknownIsCancelled:    {"healthy", "lowered"},
-		restoreAlwaysTakes:    {"evicting", "tasks"},
-		returnsWhenShort:      {"a job of its own", "does not have back"},
-		noWriteOff:            {"write-offs", "does not have back"},
-		noTaskForTooFew:       {"rough", "no task is open"},
+		noCapByTheJournal:   {"gentle", "granted"},
+		returnsNeedNoRoom:   {"write-offs", "does not have back"},
+		noRevisionCheck:     {"regular orders", "granted"},
+		debtOnlyInItsBucket: {"regular orders", "more is reserved or on sale"},
+		closedBucketOffers:  {"rough", "target"},
+		unknownIsCancelled:  {"healthy", "lowered"},
+		restoreAlwaysTakes:  {"evicting", "tasks"},
+		returnsWhenShort:    {"a job of its own", "does not have back"},
+		noTaskForTooMany:    {"rough", "no task is open"},
 	} {
 		run(string(fault), shops[in.shop], fault, 20_000, in.breaks)
 	}
 }
 
 type offerShop struct {
-	events         string
-	tooManyPutBack bool // the journal has put back more than it has withheld, as 0.3.0 could leave it
-	booksPart      bool // a daemon may book any part of a difference's growth
+	events     string
+	twoWriters bool // both daemons may return units at once
 
 	// What must hold in this shop, beside what holds in all.
-	neverLowered, neverFollowed, noTask bool
-	neverShort                          bool // no unit is on sale that the shop lacks
-	mayExceedGrant                      bool // for a while
+	neverLowered, noTask bool
+	neverShort           bool // no unit is on sale that the shop lacks
+	mayExceedGrant       bool // for a while
 }
 
 type offerFault string
 
 const (
-	noCapByTheJournal     offerFault = "more is put back than was withheld"
-	raisesWhileCorrecting offerFault = "units come back with the booking"
-	noWriteOff            offerFault = "returns ignore a lower total"
-	noRevisionCheck       offerFault = "a stale booking counts"
-	debtOnlyInItsBucket   offerFault = "a withdrawal waits for its own bucket"
-	closedBucketOffers    offerFault = "a closed bucket counts as offered"
-	unknownIsCancelled    offerFault = "an unknown status counts as cancelled"
-	restoreAlwaysTakes    offerFault = "a restore always takes a unit"
-	returnsWhenShort      offerFault = "returns go on in a short bucket"
-	noTaskForTooFew       offerFault = "no task offers followed units again"
+	noCapByTheJournal   offerFault = "more is put back than was withheld"
+	returnsNeedNoRoom   offerFault = "returns need no room"
+	noRevisionCheck     offerFault = "a stale move counts"
+	debtOnlyInItsBucket offerFault = "a withdrawal waits for its own bucket"
+	closedBucketOffers  offerFault = "a closed bucket counts as offered"
+	unknownIsCancelled  offerFault = "an unknown status counts as cancelled"
+	restoreAlwaysTakes  offerFault = "a restore always takes a unit"
+	returnsWhenShort    offerFault = "returns go on in a short bucket"
+	noTaskForTooMany    offerFault = "no task asks to withhold"
 )
 
-// correctedAutomatically is the largest difference that needs no approval.
-const correctedAutomatically = 2
+// withheldUnasked is how many units a daemon that does not follow the shop may withhold without approval.
+const withheldUnasked = 2
 
 type offerRecord struct {
 	undecided bool
@@ -123,7 +118,7 @@ type offerPurchase struct {
 
 // A row of the journal gives a bucket one unit, or takes one.
 type row struct {
-	kind          string // stock adjustment, withheld, followed or transfer
+	kind          string // stock adjustment, withheld or transfer
 	bucket, units int
 }
 
@@ -141,9 +136,9 @@ type offerWorld struct {
 	past                     [2][]offerBucket
 	secondClosed             bool
 	journal                  []row
-	corrected, corrections   int
-	writtenOff               int
-	tasks                    []string
+	revision                 int
+	asks                     bool // a task is open
+	returning                bool // a daemon is returning units
 	clock                    int
 
 	told      []string
@@ -158,9 +153,6 @@ func newOfferWorld(shop offerShop, fault offerFault, seed uint64) *offerWorld {
 		w.redis[b] = offerBucket{available: w.allocated[b], records: map[int]offerRecord{}, putBack: map[int]bool{}, receipts: map[int]bool{}}
 	}
 	w.total, w.returns, w.follow = w.granted+w.pick(0, 0, 0, 1, 50), w.chance(.75), w.chance(.5)
-	if shop.tooManyPutBack {
-		w.journal = slices.Repeat([]row{{"withheld", w.pick(0, 1), 1}}, w.pick(1, 2, 3))
-	}
 	return w
 }
 
@@ -377,14 +369,11 @@ func (w *offerWorld) checked(do func()) {
 	do()
 	w.breaks(w.units()-w.granted > max(beyondGrant, 0), "the journal gives Redis more than people granted")
 	w.breaks(!w.mayExceedGrant && w.onSale()+w.redis[0].reserved+w.redis[1].reserved > w.granted, "more is reserved or on sale than people granted")
-	w.breaks(w.neverLowered && slices.ContainsFunc(w.journal, func(r row) bool { return r.kind == "withheld" || r.kind == "followed" }), "a healthy shop was lowered")
-	w.breaks(w.neverFollowed && w.rows("followed") != 0, "units were followed, although the total never fell")
+	w.breaks(w.neverLowered && slices.ContainsFunc(w.journal, func(r row) bool { return r.kind == "withheld" }), "a healthy shop was lowered")
 	w.breaks(w.neverShort && w.onSale()+len(w.where(w.queued)) > w.total-w.sold, "a unit is on sale that the shop does not have back")
 }
 
 func (w *offerWorld) end() {
-	w.booksPart = false // the shop has stopped, so all counts agree
-
 	asks, onTarget := w.rest()
 	w.breaks(!asks && !onTarget, "at rest Redis misses the target, and no task is open")
 	traceless := w.where(w.cancelled, not(w.recorded), func(x int) bool { return !w.home(x).putBack[x] }) // evicted, then cancelled
@@ -407,7 +396,7 @@ func (w *offerWorld) end() {
 
 // rest runs all jobs until nothing changes. The target is the smaller of what operators granted and what the shop has.
 func (w *offerWorld) rest() (asks, onTarget bool) {
-	state := func() string { return fmt.Sprint(len(w.journal), w.corrections, w.clock, w.where(w.noted), w.redis) }
+	state := func() string { return fmt.Sprint(len(w.journal), w.revision, w.clock, w.where(w.noted), w.redis) }
 	for round, before := 0, ""; before != state(); round++ {
 		if w.breaks(round == 12, neverRests); round == 12 {
 			break
@@ -417,7 +406,7 @@ func (w *offerWorld) rest() (asks, onTarget bool) {
 			w.checked(func() { job(offerDaemon{offerWorld: w, pause: func() {}}) })
 		}
 	}
-	asks = len(w.tasks) > 0
+	asks = w.asks
 	left := w.granted
 	for b, s := range w.redis {
 		asks = asks || s.reserved != len(s.records) // count_drift

@@ -44,7 +44,7 @@ type returnRules struct {
 	cancels, payments, forced     int8 // how many may happen; a forced payment takes no unit of the shop's stock
 	failovers, losses, promotions int8 // a promotion is a failover of PostgreSQL
 	off, restocksLate             bool
-	byCounter                     bool // only the shop's counter tells whether it has restocked
+	byCounter                     bool // only the shop's counter tells whether it has restocked, by the room that it leaves
 	versions                      bool // two versions sell, and the shop's orders name none
 	ends                          bool // the sale may end
 
@@ -247,11 +247,24 @@ func isActive(o shopOrder) bool      { return o.order == active }
 func isForced(o shopOrder) bool      { return o.forced }
 func isUnrestocked(o shopOrder) bool { return o.unrestocked }
 
+// hasRoom is the stock rule, for one writer, who knows the returns that it has decided. TestTheStockRule has two.
+func (m returnRules) hasRoom(w *shop, i int) bool {
+	orders := w.postgres.count(isActive)
+	target := max(m.stock-max(w.postgres.sold, orders), 0)
+	room := target - (m.stock - orders)
+
+	for k, o := range w.postgres.orders {
+		r := w.redis.records[k]
+		room += oneIf(o.order == cancelled && r.holds && (k == i || !r.returnDecided || w.ended))
+	}
+	return room > 0
+}
+
 func (m returnRules) returnable(w *shop, i int) bool {
 	o := w.postgres.orders[i]
 	restocked := !o.unrestocked || m.early
 	if m.byCounter {
-		restocked = w.postgres.sold == w.postgres.count(isActive)
+		restocked = m.hasRoom(w, i)
 	}
 	return !m.off && o.order == cancelled && restocked && (!m.versions || o.named || m.unnamed) && !w.notedAsReturned[i]
 }
@@ -452,6 +465,10 @@ func (m returnRules) unsafe(w *shop) string {
 }
 
 func (m returnRules) rest(w shop, consumes, backwards, restocks bool) string {
+	for i := range w.redis.records { // the passes at rest decide again
+		w.redis.records[i].returnDecided = false
+	}
+
 	if !untilRest(&w, func() {
 		for i := range returnBuyers {
 			if backwards {

@@ -100,6 +100,7 @@ type mixedShop struct {
 	db       *pgxpool.Pool
 	redis    redis.UniversalClient
 	activity shop.Activity
+	buyers   int // so far
 }
 
 type stock struct {
@@ -132,13 +133,24 @@ func (s *mixedShop) must(err error) {
 	}
 }
 
-func (s *mixedShop) run(program, command string) {
-	s.t.Helper()
-	cmd := exec.CommandContext(s.t.Context(), program, strings.Fields(command)...)
+func (s *mixedShop) command(program, line string) *exec.Cmd {
+	cmd := exec.CommandContext(s.t.Context(), program, strings.Fields(line)...)
 	cmd.Env = s.env
-	if out, err := cmd.CombinedOutput(); err != nil {
-		s.t.Fatalf("%s: %v\n%s", command, err, out)
+	return cmd
+}
+
+// run returns the standard output of a command that must succeed.
+func (s *mixedShop) run(program, line string) string {
+	s.t.Helper()
+	var stderr strings.Builder
+	cmd := s.command(program, line)
+	cmd.Stderr = &stderr
+
+	out, err := cmd.Output()
+	if err != nil {
+		s.t.Fatalf("%s: %v\n%s%s", line, err, &stderr, out)
 	}
+	return string(out)
 }
 
 func (s *mixedShop) start(program string, flags ...string) (api string, stop func()) {
@@ -185,18 +197,33 @@ func (s *mixedShop) stock() (got stock) {
 	return got
 }
 
-// order makes an order for each of the users u0, u1 and so on.
+// order makes an order for each of the next users: u0, u1 and so on.
 func (s *mixedShop) order(users int) {
 	s.t.Helper()
-	gateway := &shop.Gateway{Activity: s.activity, Secret: []byte("secret"), TTL: time.Hour, Timeout: stacktest.Patience, Redis: s.redis}
-	consumer := &shop.Consumer{Kind: shop.Claiming, DB: s.db, Redis: s.redis, Timeout: stacktest.Patience}
-	for i := range users {
-		answer := gateway.Reserve(s.t.Context(), []shop.Request{{UserID: fmt.Sprint("u", i), RequestID: fmt.Sprint("q", i)}})[0]
-		s.must(answer.Err)
-		s.must(gateway.Mark(s.t.Context(), []reservation.Reservation{answer.Reservation}, []rocketmq.SendResult{{Outcome: reservation.SendStored}}))
-		body, err := reservation.NewOrderMessage(answer.Reservation).Marshal()
-		s.must(err)
-		_, _, err = consumer.Consume(s.t.Context(), shop.Delivery{Body: body})
-		s.must(err)
+	for range users {
+		s.consume(s.reserve())
 	}
+}
+
+// reserve queues the next user, and returns the message.
+func (s *mixedShop) reserve() []byte {
+	s.t.Helper()
+	request := shop.Request{UserID: fmt.Sprint("u", s.buyers), RequestID: fmt.Sprint("q", s.buyers)}
+	s.buyers++
+
+	gateway := &shop.Gateway{Activity: s.activity, Secret: []byte("secret"), TTL: time.Hour, Timeout: stacktest.Patience, Redis: s.redis}
+	answer := gateway.Reserve(s.t.Context(), []shop.Request{request})[0]
+	s.must(answer.Err)
+	s.must(gateway.Mark(s.t.Context(), []reservation.Reservation{answer.Reservation}, []rocketmq.SendResult{{Outcome: reservation.SendStored}}))
+
+	body, err := reservation.NewOrderMessage(answer.Reservation).Marshal()
+	s.must(err)
+	return body
+}
+
+func (s *mixedShop) consume(body []byte) {
+	s.t.Helper()
+	consumer := &shop.Consumer{Kind: shop.Claiming, DB: s.db, Redis: s.redis, Timeout: stacktest.Patience}
+	_, _, err := consumer.Consume(s.t.Context(), shop.Delivery{Body: body})
+	s.must(err)
 }

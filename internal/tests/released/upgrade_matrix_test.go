@@ -4,6 +4,8 @@ package released
 
 import (
 	"flag"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +47,9 @@ func TestMatrixUpgrade(t *testing.T) {
 	}
 }
 
+// removedField matches what the newest release's results have, and an upgrade step says is gone.
+var removedField = regexp.MustCompile(`\.summary\.offers_too_few\b`)
+
 // compare holds both runs to the statuses that the script expects. After the newest release, results also keep their shapes.
 func compare(t *testing.T, from release, before, after []*outcome) {
 	t.Helper()
@@ -57,7 +62,9 @@ func compare(t *testing.T, from release, before, after []*outcome) {
 			t.Errorf("after the upgrade, `%s` ends with %d, not %d\n%s", now.step, now.status, now.want, now.output)
 			continue
 		}
-		if lost := old.shape.lostIn(now.shape); from == newestRelease && len(lost) > 0 && old.status == now.status {
+
+		lost := slices.DeleteFunc(old.shape.lostIn(now.shape), removedField.MatchString)
+		if from == newestRelease && len(lost) > 0 && old.status == now.status {
 			t.Errorf("after the upgrade, the result of `%s` lacks %q\n%s", now.step, lost, now.output)
 		}
 	}

@@ -83,8 +83,7 @@ func TestPastSalesAreNotRead(t *testing.T) {
 		"transfers":        func() error { return errOf(store.Versions(ctx, transfer.Filter{Journalled: true})) },
 		"supplies":         func() error { return errOf(store.AdjustedVersions(ctx)) },
 		"trend":            func() error { return errOf(store.Samples.Trend(ctx, reservation.Selection{}, time.Hour)) },
-		"leftovers":        func() error { return errOf(store.Leftovers(ctx)) },
-		"shop's counters":  func() error { return errOf(store.ShopCounters(ctx, onSale)) },
+		"stocks":           func() error { return errOf(store.Stocks(ctx, onSale)) },
 	} {
 		for run := range 8 { // from the sixth on, PostgreSQL may use a plan that fits all parameters
 			if rows := s.rowsRead(store, work); rows >= 30*live {

@@ -4,24 +4,19 @@ package scale_test
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile/stockcount"
-	"github.com/seckill/reconciler/reservation"
 )
 
 // Buyers are out from a roll's first change of Redis until its end.
 func TestARollKeepsBuyersOutForFewRoundTrips(t *testing.T) {
 	s := newShop(t)
-	const skus, most = 200, 150
+	const skus, most = 200, 3 * 200 // The reconciliation before the close takes most of them.
 	s.reserve(s.create(skus, 1), "sold", 2, ordered...)
 	tripsBefore := sync.OnceValue(s.trips.Load)
 	s.writing.AddHook(beforePipeline{call: func() { tripsBefore() }})
@@ -81,87 +76,6 @@ func TestOneUnreadableSKUDoesNotFailThoseBeforeIt(t *testing.T) {
 	for i, o := range offers {
 		if readable := i < 2; (o.Unread == nil) != readable || readable && o.Buckets[0].Unheld != 998 {
 			t.Errorf("%s: %+v", asks[i].VersionID, o)
-		}
-	}
-}
-
-// rolledOnce is a shop whose SKUs have sold 2 units in version 1, and offer the other 998 in version 2.
-func rolledOnce(t *testing.T, skus int) (*shop, []sales.RolledSKU) {
-	t.Helper()
-	s := newShop(t)
-	s.reserve(s.create(skus, 1), "sold", 2, ordered...)
-	rolled, err := s.services().Sales.Roll(t.Context(), sales.Roll{ActivityID: s.activity}, "test", "a new day")
-	s.must(err)
-	return s, rolled
-}
-
-func TestLeftoversShareTheirRoundTrips(t *testing.T) {
-	const skus = 60
-	s, _ := rolledOnce(t, skus)
-	s.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id LIKE '%-0'; UPDATE shop.stock SET sold = 1 WHERE activity_version = 1`)
-	s.wantEach("the leftovers", skus, 0.18, func() {
-		found, err := s.postgres.Leftovers(t.Context())
-		s.must(err)
-		if len(found) != skus || slices.ContainsFunc(found, func(l pgstore.Leftover) bool { return l.Units != 1 || l.Unproven != 0 }) {
-			t.Errorf("want a cancelled order's unit for each of %d SKUs: %+v", skus, found)
-		}
-	})
-}
-
-func TestRepaidSKUsShareTheRoundTripsOfARoll(t *testing.T) {
-	const skus = 60
-	s, first := rolledOnce(t, skus)
-	// Version 2 has repaid a unit, which its row still shows.
-	s.exec(`UPDATE seckill.scope_allocation SET allocated = total, total = 0 WHERE activity_version = 2;
-		UPDATE seckill.scope SET withdrawn = 1 WHERE activity_version = 2;
-		INSERT INTO seckill.stock_supply (activity_id, sku_id, activity_version, bucket_id, supply_id, amount, booked, state, request_id, reason, created_by, kind)
-		SELECT activity_id, sku_id, 2, 0, 'repaid-' || sku_id, -1, 1, 'DONE', 'repaid', '', 'test', 'carried' FROM seckill.scope WHERE activity_version = 2`)
-	var steps []pgstore.RollStep
-	for _, r := range first {
-		old := reservation.VersionID{ActivityID: s.activity, SKUID: r.SKUID, Version: 2}
-		steps = append(steps, pgstore.RollStep{VersionID: old, To: 3, Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
-			now := time.Now().Truncate(time.Second)
-			next := reservation.Version{VersionID: old, Total: left, Buckets: 1, StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(sales.DefaultRetention)}
-			next.Version = 3
-			return next, []reservation.Bucket{{Initial: left}}
-		}})
-	}
-	s.must(s.postgres.Registry.BeginRoll(t.Context(), steps))
-	s.wantEach("moving the stock", skus, 0.32, func() {
-		rolled, err := s.postgres.RollReferenceStock(t.Context(), steps, "test", "a new day")
-		s.must(err)
-		if len(rolled) != skus || slices.ContainsFunc(rolled, func(r pgstore.Rolled) bool { return r != pgstore.Rolled{Left: 997, Doubtful: 1} }) {
-			t.Errorf("want the repaid unit left out for each of %d SKUs: %+v", skus, rolled)
-		}
-	})
-}
-
-func TestStockLayoutsShareTheirRoundTrips(t *testing.T) {
-	s := newShop(t)
-	const skus = 200
-	s.reserve(s.create(skus, 1), "sold", 2, ordered...)
-	manager := s.services().Sales
-	rolled, err := manager.Roll(t.Context(), sales.Roll{ActivityID: s.activity, Prepare: true}, "test", "a new day")
-	s.must(err)
-	// The same state in a shop whose own table has one row for each SKU.
-	s.exec(`DELETE FROM seckill.reference_version; DELETE FROM shop.stock WHERE activity_version = 2; UPDATE shop.stock SET total = 1000;
-		UPDATE seckill.scope_allocation SET stock_layout = NULL, closed_total = 1000, closed_sold = 2 WHERE activity_version = 1`)
-	var opening []reservation.VersionID
-	for _, r := range rolled {
-		opening = append(opening, reservation.VersionID{ActivityID: s.activity, SKUID: r.SKUID, Version: r.To})
-	}
-	var chains []pgstore.RolledChain
-	s.wantEach("recording and reading the layouts", skus, 0.21, func() {
-		s.must(errOf(s.postgres.RecordLayouts(t.Context(), opening)))
-		chains, err = s.postgres.CountedOwnStockChains(t.Context(), s.activity, "")
-		s.must(err)
-	})
-	if len(chains) != skus {
-		t.Fatalf("%d chains, want %d", len(chains), skus)
-	}
-	for _, c := range chains {
-		if c.Layout() != ledger.SharedLayout || c.Active() != 2 {
-			t.Fatalf("%s is %s with %d orders", c.Newest, c.Layout(), c.Active())
 		}
 	}
 }

@@ -120,8 +120,8 @@ SeckillReturnsHalted:
     en: Reselling is halted
     zh: 库存退回已熔断
   means:
-    en: Cancellations have exceeded `returns.max_return`. Sales and releases continue, but the cancelled orders' units stay off sale.
-    zh: 取消的订单数超过了 `returns.max_return`。抢购和释放照常，但这些订单的库存暂不退回。
+    en: Cancellations have exceeded `returns.max_return`, or the shop's sold counter has not fallen with them. Sales and releases continue, but the cancelled orders' units stay off sale.
+    zh: 取消的订单数超过了 `returns.max_return`，或商城的已售计数没有随之下降。抢购和释放照常，但这些订单的库存暂不退回。
   steps:
     - en: 'List the halted buckets: `reconciler task list --kind return_storm`.'
       zh: 查看哪些桶已熔断：`reconciler task list --kind return_storm`。

@@ -627,9 +627,6 @@ units_held_by_nobody:
 held_units_for_sale:
   en: the reserved count is too low
   zh: 已占库存偏少
-above:
-  en: the counter is above the order count
-  zh: 计数多于订单数
 below:
   en: the counter is below the order count
   zh: 计数少于订单数
@@ -707,17 +704,9 @@ no_version:
         End any long-running shop transaction on these orders so that the daemon can record their version. If there is
         none, run `reconciler reconcile --deep --repair` and follow the steps in the task it opens.
       zh: 请结束商城中涉及这些订单的长事务，以便守护进程记录其版本号。如果没有长事务，请运行 `reconciler reconcile --deep --repair`，再按它创建的任务处理。
-sold_below_orders:
-  en: the shop's sold counter is below its active order count
-  zh: 商城已售计数低于有效订单数
-  steps:
-    - en: >-
-        If shipping lowers the counter, let the stock view show `free` instead (`docs/operate/stock.md#which-select-fits-your-table`), and skip the other steps.
-        Otherwise look for an order that did not deduct stock. A shop that deducts stock only at payment cannot use reselling.
-      zh: 如果发货会调低计数，请让库存视图改为提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`），并跳过其余步骤。否则排查是否有订单未扣库存。支付时才扣库存的商城不能使用库存退回。
 sold_above_orders:
-  en: the shop's sold counter is above its active order count
-  zh: 商城已售计数高于有效订单数
+  en: the shop's sold counter has not fallen with the cancellations
+  zh: 商城已售计数没有随订单取消而下降
   steps:
     - en: >-
         If regular orders share the row, let the stock view show `free` instead (`docs/operate/stock.md#which-select-fits-your-table`), and skip the other steps.
@@ -725,36 +714,19 @@ sold_above_orders:
         `seckill.order_evidence` shows every active order.
       zh: 如果普通订单共用这行库存，请让库存视图改为提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`），并跳过其余步骤。否则排查是否有订单取消后未归还库存，并确认 `seckill.order_evidence` 没有漏掉有效订单。
 shop_has_fewer:
-  en: the shop has fewer units available than Redis offers, counting those that wait to be resold
-  zh: 商城剩余库存少于 Redis 的可售数量与待退回数量之和
+  en: the shop has fewer units free than the sale has left to sell
+  zh: 商城的可用库存少于秒杀尚待售出的数量
   steps:
     - en: >-
-        Look for regular orders, write-offs and cancelled orders that were not restocked, and make sure that
-        `seckill.order_evidence` shows every active order.
-      zh: 排查普通订单、报损以及取消后未归还库存的订单，并确认 `seckill.order_evidence` 没有漏掉有效订单。
+        The units go back on sale once your stock table has them free. If it should have them now, look for regular orders, write-offs
+        and cancelled orders that were not restocked, and make sure that `seckill.order_evidence` shows every active order.
+      zh: 库存表中重新有货后，这些库存会自动恢复售卖。如果现在就应该有货，请排查普通订单、报损以及取消后未归还库存的订单，并确认 `seckill.order_evidence` 没有漏掉有效订单。
 paid_beyond_quota:
   en: orders were paid after their units had been resold, and the shop has further units
   zh: 订单在其库存重新售出之后才支付，商城另有库存
-paid_after_roll:
-  en: orders of an earlier version were paid after their units had moved to this one
-  zh: 旧版本的订单在其库存转入本版本之后才支付
 negative_free:
   en: the stock view shows fewer than 0 free units
   zh: 库存视图显示的剩余数量小于 0
-shop_has_more:
-  en: the shop's total includes units that were never added to Redis
-  zh: 商城总量中有一部分库存没有放入 Redis
-followed_units_free:
-  en: units that were withdrawn to match the shop's stock are available in the shop again
-  zh: 为跟随商城而撤回的库存，在商城中又有剩余了
-offers_too_many:
-  en: returning these units would make Redis offer more than the shop has available
-  zh: 退回这些库存后，Redis 的可售数量会多于商城剩余库存
-  steps:
-    - en: >-
-        If shipping lowers `total` and `sold`, make sure that `seckill.order_evidence` calls shipped orders active, let the stock view show only `free`, and do nothing else.
-        If the shop's total is wrong, correct it. Otherwise make Redis follow it: `reconciler scope supply {version} --follow --reason "why"`.
-      zh: 如果发货会同时调低 `total` 和 `sold`，请确认 `seckill.order_evidence` 把已发货订单标为有效，并让库存视图改为只提供 `free`，无需其他操作。如果商城库存总量有误，请修正；如果无误，请让 Redis 跟随：`reconciler scope supply {version} --follow --reason "理由"`。
 unknown_order_status:
   en: an order has a status that the view does not map
   zh: 有订单的状态在视图中没有对应关系
@@ -819,6 +791,26 @@ redis_refused:
   steps:
     - en: Run `reconciler reconcile --deep` and repair the corrupt key that it reports. The units are then returned.
       zh: 请运行 `reconciler reconcile --deep`，并修复它指出的损坏的键，库存随后即可退回。
+
+# Only in tasks and findings from before 0.12.0
+above:
+  en: the counter is above the order count
+  zh: 计数多于订单数
+sold_below_orders:
+  en: the shop's sold counter is below its active order count
+  zh: 商城已售计数低于有效订单数
+paid_after_roll:
+  en: orders of an earlier version were paid after their units had moved to this one
+  zh: 旧版本的订单在其库存转入本版本之后才支付
+shop_has_more:
+  en: the shop's total includes units that were never added to Redis
+  zh: 商城总量中有一部分库存没有放入 Redis
+followed_units_free:
+  en: units that were withdrawn to match the shop's stock are available in the shop again
+  zh: 为跟随商城而撤回的库存，在商城中又有剩余了
+offers_too_many:
+  en: returning these units would make Redis offer more than the shop has available
+  zh: 退回这些库存后，Redis 的可售数量会多于商城剩余库存
 
 # The gateway service
 not_reporting:

@@ -1548,21 +1548,9 @@ returns_off:
 returns_wait:
   en: Cancelled orders that still hold a unit
   zh: 仍占用库存的已取消订单
-leftovers_more:
-  en: More rolled versions have such units. `reconciler status --all` lists them all.
-  zh: 还有其他已切换的版本留有此类库存，可用 `reconciler status --all` 查看全部。
-leftovers_source:
-  en: 'These are units of cancelled orders, so the shop gets no new stock. They come from:'
-  zh: 这些是已取消订单的库存，商城的库存总数不会增加。它们来自：
 leftovers_unread:
-  en: Rolled versions could not be checked for unsold units. Reload the page to try again.
-  zh: 未能检查已切换的版本是否留有未售库存，请刷新页面重试。
-put_on_sale:
-  en: Put on sale
-  zh: 重新放出售卖
-refused_not_ready:
-  en: The rolled version does not have that many units ready to sell. Nothing was changed. The sale's page shows what is left and what to do.
-  zh: 已切换的版本中没有这么多可直接售卖的库存，未做任何更改。剩余数量和处理方法见秒杀页面。
+  en: Earlier rounds could not be checked for unsold units. Reload the page to try again.
+  zh: 未能检查之前的轮次是否留有未售库存，请刷新页面重试。
 retired_note:
   en: Redis no longer has this bucket. The roll had already moved its unsold units on, so it needs no repair.
   zh: Redis 中已没有此库存桶。未售出的库存在切换版本时已转走，因此无需修复。

@@ -1,5 +1,10 @@
 # The Chinese for diagnoses that are made or stored in English, by their English. {name} stands for any value.
 
+# The reasons of stock adjustments that no operator has made
+the shop has fewer units free than Redis offers: 商城的可用库存少于 Redis 的可售数量
+the shop has these units free again: 这些库存在商城中又有剩余了
+the roll has passed these units on: 这些库存已随版本切换转入新版本
+
 # What an account could not read
 Redis has lost it before its account was stored: 账单保存之前，Redis 已丢失其数据
 its account was never stored, so only the refusals and releases that still have a claim are listed, without their users: 该版本从未保存账单，只能列出仍有裁决记录的拒单和释放，且没有用户 ID
@@ -370,7 +375,7 @@ this server is authoritative for every live bucket: 保留期内的库存桶在 
 seckill.stock_evidence shows whether the shop has restocked: 可通过 seckill.stock_evidence 确认商城是否已退回库存
 cannot verify that the shop restocks after a cancellation; if it does not, buyers of returned units are queued and then refused: 无法确认取消订单后商城是否退回库存；如果没有，抢到退回库存的用户会先排队再被拒单
 create the view seckill.stock_evidence (docs/adopt/adopting.md): 请创建视图 seckill.stock_evidence（docs/adopt/adopting.md）
-without the view seckill.stock_evidence, the checks sold_mismatch, offers_too_many and offers_too_few are off, so nobody is told if your stock table and Redis disagree (docs/adopt/adopting.md#7-add-the-stock-view): 没有视图 seckill.stock_evidence，sold_mismatch、offers_too_many 和 offers_too_few 三项检查不会执行，库存表与 Redis 不一致时不会有任何提示（docs/adopt/adopting.md#7-add-the-stock-view）
+without the view seckill.stock_evidence, the checks sold_mismatch and offers_too_many are off, so nobody is told if your stock table and Redis disagree (docs/adopt/adopting.md#7-add-the-stock-view): 没有视图 seckill.stock_evidence，sold_mismatch 和 offers_too_many 两项检查不会执行，库存表与 Redis 不一致时不会有任何提示（docs/adopt/adopting.md#7-add-the-stock-view）
 check that the login can read seckill.stock_evidence: 请确认该账号可以读取 seckill.stock_evidence
 use a unique index on activity, SKU and user that leaves out cancelled orders (docs/adopt/adopting.md#one-order-per-buyer): 请在活动、SKU 和用户上建立不含已取消订单的唯一索引（docs/adopt/adopting.md#one-order-per-buyer）
 'the order table stores {columns} without a time zone, and the built-in consumer sets none: if your own sessions use another zone than the server''s, its orders are hours off, and a job may cancel them at once': 订单表的 {columns} 不带时区，而内置消费者没有设置时区：如果你自己的会话使用的时区与服务器不同，它创建的订单时间会相差数小时，可能立即被定时任务取消
@@ -386,16 +391,12 @@ cannot tell from the indexes of {table} whether earlier buyers are refused after
 '{units}, but a stock adjustment is unfinished, so Redis offers a different quantity': '{units}，但有一次库存增减尚未完成，Redis 的可售数量与此不同'
 see `reconciler transfer list --open`; the daemon finishes it in act mode: 参见 `reconciler transfer list --open`；守护进程会在 act 模式下完成它
 '{units}; your stock table cannot be compared without seckill.stock_evidence': '{units}；没有 seckill.stock_evidence 就无法比对商城的库存表'
-'{units}, but the shop''s total is {n}: the last buyers will be queued and then refused': '{units}，但商城的总量是 {n}：最后几位用户会先排队再被拒单'
-if the goods exist, raise the shop's total; if not, run `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`: 确实有货就调高商城的总量；否则请执行 `reconciler scope supply --follow --activity ACTIVITY --sku SKU --version N --reason why`
-'{units}, but the shop''s total is {n}: after a failover, withdrawn units could be sold': '{units}，但商城的总量是 {n}：主从切换后，已撤回的库存可能被卖出'
+'{units}, but your table has {n} more free: after a failover, withdrawn units could be sold': '{units}，但库存表的剩余数量多出 {n} 件：主从切换后，已撤回的库存可能被卖出'
 lower your stock by {n} now, if the withdrawn units are gone and you have not lowered it yet: 如果撤回的货物已不存在且尚未扣减，请立即从库存表中减去 {n} 件
 '{units}; lower your stock by {n} now, if the withdrawn units are gone and you have not lowered it yet': '{units}；如果撤回的货物已不存在且尚未扣减，请立即从库存表中减去 {n} 件'
 '{units}; your table has {n} free': '{units}；库存表剩余 {n} 件'
 cancelled orders are resold as far as your table has free units: 只要库存表仍有剩余，已取消订单的库存就会重新售卖
 seckill.stock_evidence works, and shows only the free units, so sold_mismatch is not checked: seckill.stock_evidence 工作正常；它只提供剩余数量，因此不检查 sold_mismatch
-seckill.stock_evidence shows free beside total and sold, so free is ignored: seckill.stock_evidence 同时提供了 free、total 和 sold，因此 free 会被忽略
-as an administrator, create the view again with only free, or with only total and sold (docs/operate/stock.md#which-select-fits-your-table): 请以管理员身份重建该视图，只提供 free，或只提供 total 和 sold（docs/operate/stock.md#which-select-fits-your-table）
 seckill.stock_evidence shows free with an activity_version of its own, but free must cover all versions of a SKU: seckill.stock_evidence 同时提供了 free 和自己的 activity_version，但 free 必须涵盖 SKU 的所有版本
 as an administrator, drop the view, create it without activity_version, and grant it again (docs/adopt/manual-setup.md#the-stock-view): 请以管理员身份删除该视图，去掉 activity_version 后重建，并重新授权（docs/adopt/manual-setup.md#the-stock-view）
 

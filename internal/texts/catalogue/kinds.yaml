@@ -730,6 +730,10 @@ oversold:
         {version}`.
       zh: 用 `reconciler reconcile {version}` 核对结果，然后恢复售卖：`reconciler scope resume {version}`。
     - en: >-
+        If a later version is on sale and you have no stock view, it still offers the units of these orders. Unless you have further
+        goods, withdraw as many from it with `scope supply --withdraw`, and then accept this task as below.
+      zh: 如果已有更新的版本在售，且没有库存视图，它仍在出售这些订单占用的库存。除非另有货源，请用 `scope supply --withdraw` 从该版本撤回相同数量，再按下一步接受此任务。
+    - en: >-
         If the sale is closed and you are fulfilling the surplus orders from other stock: `reconciler task approve
         {task} --action accept --reason "why"`.
       zh: 如果秒杀已关闭，且多出的订单已另行调货履约：`reconciler task approve {task} --action accept --reason "理由"`。
@@ -823,30 +827,6 @@ sold_mismatch:
     en: Safe if the counter is above the order count and does not exceed the total. Otherwise, pause the sale.
     zh: 计数高于订单数且未超过总量时可以等，否则请暂停秒杀。
 
-sold_mismatch/above:
-  title:
-    en: The shop counts more sold units than orders
-    zh: 商城已售计数多于订单数
-  means:
-    en: >-
-      The counter may well be correct: orders may have been archived, deleted, hidden from the view or placed through
-      another channel. In a later round, a write-off looks the same. Lowering the counter would then cause overselling.
-    zh: 计数很可能是对的：订单可能已归档、被误删、被视图过滤，或来自其他渠道；在后续轮次中，报损也会有同样的表现。这时调低计数会导致一货两卖。
-  steps:
-    - en: >-
-        Do not change the counter. If regular orders share the row, let the stock view show only `free` instead
-        (`docs/operate/stock.md#which-select-fits-your-table`). Otherwise check for missing orders: `reconciler reconcile {version} --deep`.
-      zh: 先不要动计数。如果普通订单共用这行库存，请让库存视图改为提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`）。否则查找缺失的订单：`reconciler reconcile {version} --deep`。
-    - en: Restore those orders, or update `seckill.order_evidence` to include them.
-      zh: 恢复这些订单，或调整 `seckill.order_evidence` 视图使其可见。
-    - en: >-
-        If no orders are missing and the counter is correct, for example after a sale through another channel:
-        `reconciler task approve {task} --action accept --reason "why"`.
-      zh: 如果订单没有缺失且计数正确（例如通过其他渠道售出）：`reconciler task approve {task} --action accept --reason "理由"`。
-  wait:
-    en: Waiting is safe. At worst a few units stay unsold.
-    zh: 可以等，最坏只是少卖几件。
-
 sold_mismatch/below:
   title:
     en: The shop counts fewer sold units than orders
@@ -873,17 +853,16 @@ sold_mismatch/beyond_total:
     en: The shop has sold more than its total
     zh: 商城已售计数超过总量
   means:
-    en: The counter matches the orders, so it is correct. The total was lowered, orders were paid after a roll, or the sale is oversold.
-    zh: 计数与订单一致，本身没有错。可能是总量被调低过、订单在切换版本后才支付，或者确实超卖了。
+    en: The counter matches the orders, so it is correct. The total was lowered, orders were paid late, or the sale is oversold.
+    zh: 计数与订单一致，本身没有错。可能是总量被调低过、订单在取消后才支付，或者确实超卖了。
   pause_step: 1
   steps:
     - en: 'Do not change the counter. Stop selling: `reconciler scope pause {version}`.'
       zh: 不要动计数，先停售：`reconciler scope pause {version}`。
     - en: >-
-        If the version was rolled, move the missing units from the newest version's total to this one, in one transaction.
-        Never raise one total alone: the rows would show units that do not exist. If it was not rolled, or the newest row lacks the units,
-        ask the sale's owner to count the goods, and to restore a wrongly lowered total or cancel the surplus orders.
-      zh: 如果该版本已切换，请在同一个事务中把缺少的数量从最新版本的总量移到该版本。切勿只调高一个总量，否则库存表会显示并不存在的库存。如果未切换，或最新版本也没有足够库存，请秒杀负责人清点实物，恢复被误调低的总量，或取消多出的订单。
+        Ask the sale's owner to count the goods, and to restore a wrongly lowered total or cancel the surplus orders.
+        Never raise a total without the goods: the table would show units that do not exist.
+      zh: 请秒杀负责人清点实物，恢复被误调低的总量，或取消多出的订单。没有实物时切勿调高总量，否则库存表会显示并不存在的库存。
     - en: >-
         Resume the sale: `reconciler scope resume {version}`.
       zh: 恢复售卖：`reconciler scope resume {version}`。
@@ -897,62 +876,27 @@ offers_too_many:
     zh: Redis 的可售数量多于商城库存
   means:
     en: >-
-      The shop's stock was lowered, or regular orders took units without going through Redis. Buyers keep being queued for the
-      missing units and then rejected. A shop without its own stock check will oversell.
-    zh: 有人调低了商城的库存总量，或绕过 Redis 卖出了商品。抢到这些库存的用户会先看到排队中，随后被拒绝，并且不断重复。商城若没有自己的库存校验，就会超卖。
+      The shop's stock was lowered, or regular orders took units without going through Redis, and the daemon may not withhold so many
+      without an approval. Buyers keep being queued for the missing units and then rejected. A shop without its own stock check will oversell.
+    zh: 有人调低了商城的库存总量，或绕过 Redis 卖出了商品，而守护进程未经批准不能扣留这么多件。抢到这些库存的用户会先看到排队中，随后被拒绝，并且不断重复。商城若没有自己的库存校验，就会超卖。
   steps:
     - en: >-
         If shipping lowers `total` and `sold` in your stock view, make sure that `seckill.order_evidence` calls shipped orders active,
         let the stock view show only `free`, and do not approve.
-        Otherwise, if the shop's stock is correct, withdraw the extra units from Redis: `reconciler task approve {task} --reason
-        "why"`. This does not change the shop's stock.
-      zh: 如果发货会同时调低库存视图的 `total` 和 `sold`，请确认 `seckill.order_evidence` 把已发货订单标为有效，并让库存视图改为只提供 `free`，不要批准。否则，如果商城的数字是对的，请从 Redis 撤回这些库存：`reconciler task approve {task} --reason "理由"`。商城库存不会改动。
+        Otherwise, if the shop's stock is correct, withhold the missing units: `reconciler task approve {task} --reason
+        "why"`. They go back on sale once your table has them free.
+      zh: 如果发货会同时调低库存视图的 `total` 和 `sold`，请确认 `seckill.order_evidence` 把已发货订单标为有效，并让库存视图改为只提供 `free`，不要批准。否则，如果商城的数字是对的，请扣留缺少的库存：`reconciler task approve {task} --reason "理由"`。库存表重新有剩余后，它们会自动放出售卖。
     - en: If it is wrong, correct the shop's stock table. The task then closes after the next reconciliation.
       zh: 如果商城的数字有误，请修正库存表，任务会在下一次对账后自动结束。
-    - en: 'To have the daemon lower the stock in Redis automatically from now on, set `stock.follow: down`.'
-      zh: '如果希望今后由守护进程自动调低 Redis，请设置 `stock.follow: down`。'
+    - en: >-
+        To have the daemon withhold any shortage from now on, set `stock.follow: down` and `reconcile.repair: auto`. It still asks for an
+        imported sale, and from a bucket's 800th adjustment.
+      zh: '如果希望今后由守护进程自动扣留任何缺口，请设置 `stock.follow: down` 和 `reconcile.repair: auto`。对于导入的秒杀，以及调整次数已达 800 次的库存桶，仍需批准。'
   wait:
     en: Do not wait while buyers are still arriving. Anyone who reserves a missing unit is rejected.
     zh: 仍有用户在抢购时不能等，抢到的用户都会被拒绝。
 
-offers_too_many/paid_after_roll:
-  means:
-    en: >-
-      Cancelled orders of an earlier version were paid after a roll had moved their units to this one. Redis still
-      offers those units, so they can be sold twice. The daemon withdraws them automatically if repairs are enabled.
-    zh: 旧版本中已取消的订单在滚动之后才支付，而它们的库存已经转入本版本。Redis 仍在售卖这些库存，可能造成超卖。启用修复时，守护进程会自动撤回。
-  steps:
-    - en: >-
-        Withdraw the units for those orders: `reconciler task approve {task} --reason "why"`. This does not change the
-        shop's stock.
-      zh: 为这些订单撤回库存：`reconciler task approve {task} --reason "理由"`。商城库存不会改动。
-    - en: Or cancel those orders in the shop. The task then closes after the next reconciliation.
-      zh: 也可以在商城取消这些订单，任务会在下一次对账后自动结束。
-
-offers_too_few:
-  title:
-    en: Stock in Redis does not match the shop's stock
-    zh: Redis 的可售数量与商城库存不符
-  means:
-    en: >-
-      The shop's total is higher than the stock allocated to Redis, so the remainder cannot be sold. Alternatively,
-      `seckill.stock_evidence` has no row for the version, so the shop may reject every buyer and its stock cannot be
-      checked.
-    zh: 商城的库存总量高于放入 Redis 的数量，多出的部分无人能买到。或者 `seckill.stock_evidence` 中没有该版本的记录：此时商城可能拒绝所有用户，其库存也无法核对。
-  steps:
-    - en: 'If this sale is a quota, do nothing. If the units are in stock and meant for this sale, put them on sale: `reconciler scope supply {version} --follow --reason "why"`.'
-      zh: 如果本场秒杀只是库存中的一份配额，无需处理。确有货源且本就要在本场售卖，则放出：`reconciler scope supply {version} --follow --reason "理由"`。
-    - en: If units are gone, for example withdrawn ones, lower your stock by that many, unless you have done so.
-      zh: 如果有货物已不存在（例如刚撤回的库存），且尚未扣减，请从库存表中减去相应件数。
-    - en: If the row is missing, add it to your stock table, or update `seckill.stock_evidence` to include it.
-      zh: 如果缺少记录，请在库存表中补上，或修改 `seckill.stock_evidence` 使其可见。
-  wait:
-    en: >-
-      Safe if the shop's total is higher; the remainder stays unsold. If the row is missing, add it before the sale
-      starts.
-    zh: 总量偏高时可以等，只是多出的部分卖不出去。缺少的记录须在秒杀开始前补上。
-
-offers_too_few/no_stock_row:
+offers_too_many/no_stock_row:
   title:
     en: The shop has no stock row for a SKU
     zh: 商城没有某个 SKU 的库存记录
@@ -963,8 +907,8 @@ offers_too_few/no_stock_row:
     zh: '该 SKU 正在售卖或将在 30 分钟内开售，而 `seckill.stock_evidence` 中没有它的记录。Redis 在售卖商城没有的库存，用户很可能先看到排队中，随后被拒绝。'
   pause_step: 2
   steps:
-    - en: Add the SKU's row to your stock table, with its total and the units already sold. The task then closes automatically. If a rolled SKU's shared row exists but has no free units, restock it instead.
-      zh: 在库存表中补上该 SKU 的记录，包括总量和已售数量；如果切换版本后共用记录仍在，只是没有可用库存，则为它补货。之后任务自动关闭。
+    - en: Add the SKU's row to your stock table, with its total and the units already sold. The task then closes automatically.
+      zh: 在库存表中补上该 SKU 的记录，包括总量和已售数量，之后任务自动关闭。
     - en: 'Until then, or if the product was withdrawn, stop selling it: `reconciler scope pause {version}`.'
       zh: 补上之前，或者商品已下架时，请先停售：`reconciler scope pause {version}`。
     - en: 'If it stays paused, or the shop sells it without a stock row, dismiss the task for this version: `reconciler task reject {task} --reason "why"`.'
@@ -973,21 +917,21 @@ offers_too_few/no_stock_row:
     en: Only until the sale starts.
     zh: 最多等到秒杀开始。
 
-offers_too_few/followed_units_free:
+offers_too_few:
+  title:
+    en: Redis offered fewer units than the shop had
+    zh: Redis 的可售数量曾少于商城库存
   means:
     en: >-
-      Units were taken off sale when the shop ran short. The shop now has them available again, for example because its
-      total was only briefly too low.
-      They cannot be sold until an operator puts them back on sale.
-    zh: 商城库存不足时撤回过一部分库存，现在商城又有剩余了，例如库存总量曾短暂偏低。这部分库存无人能买到，只有人工才能重新放出。
+      Only releases up to 0.11.0 open this task. Withheld units now go back on sale without an approval, and a missing stock row
+      opens `offers_too_many`.
+    zh: 只有 0.11.0 及更早的发行版会创建此任务。现在被扣留的库存无需批准即可重新放出售卖，缺少库存记录则会创建 `offers_too_many` 任务。
   steps:
-    - en: 'If the units are in stock, put them back on sale: `reconciler task approve {task} --reason "why"`.'
-      zh: 确有货源则重新放出售卖：`reconciler task approve {task} --reason "理由"`。
-    - en: If they are not, lower your stock by the missing units. The task then closes after the next reconciliation.
-      zh: 如果没有货，请从库存表中减去缺少的件数，任务会在下一次对账后自动结束。
+    - en: Upgrade every daemon. The task then closes automatically.
+      zh: 升级所有守护进程，之后任务自动关闭。
   wait:
-    en: Waiting is safe, and these units stay unsold.
-    zh: 可以等，只是这部分库存卖不出去。
+    en: Waiting is safe.
+    zh: 可以等。
 
 environment:
   title:
@@ -1143,8 +1087,8 @@ deficit:
   steps:
     - en: 'Retry, in case a unit has become available: `reconciler reconcile {bucket} --repair`.'
       zh: 可能已有库存回补，先重试：`reconciler reconcile {bucket} --repair`。
-    - en: 'If the SKU was rolled, an earlier version may have units left. `reconciler status` then shows the command that moves them here.'
-      zh: 如果该 SKU 切换过版本，旧版本可能还有剩余库存。`reconciler status` 会给出把这些库存转到当前版本的命令。
+    - en: 'Cancelled orders of an earlier version may have left units. `reconciler status` then shows the command that adds them here.'
+      zh: 旧版本中已取消的订单可能留下了库存。`reconciler status` 会给出把这些库存追加到当前版本的命令。
     - en: If none becomes available, ask the sale's owner to add stock or cancel the order.
       zh: 一直没有库存的话，请秒杀负责人补货或取消该订单。
     - en: >-
@@ -1593,6 +1537,22 @@ return_storm:
     en: How did you check that these orders are really cancelled?
     zh: 你是如何核实这些订单确已取消的？
 
+return_storm/sold_above_orders:
+  means:
+    en: >-
+      Orders have turned inactive, but the shop's sold counter has not fallen with them. Either they were not restocked, regular
+      orders raise the counter, or the view reports paid orders as cancelled. In the last case, returning their units would sell them twice.
+    zh: 有订单变为无效，但商城的已售计数没有随之下降。可能是这些订单没有归还库存、普通订单调高了计数，或者视图把已支付的订单显示为已取消。若是最后一种情况，退回这些库存会导致一货两卖。
+  steps:
+    - en: 'Verify in the shop that these orders are really cancelled. Their reservation ids are the sample in `reconciler task show {task}`.'
+      zh: 到商城核实这些订单确已取消。`reconciler task show {task}` 的样本即为其 `reservation_id`。
+    - en: If they are not, correct `seckill.order_evidence`. If they are, restock those that were missed. Never lower the counter just to match.
+      zh: 如果并未取消，请修正 `seckill.order_evidence`。如果确已取消，请为遗漏的订单归还库存，切勿为了对平而调低计数。
+    - en: 'Then allow returns again, up to `returns.max_return`: `reconciler task resolve {task} --reason "what you found"`.'
+      zh: 然后解除熔断，退回数量以 `returns.max_return` 为限：`reconciler task resolve {task} --reason "排查结论"`。
+    - en: If regular orders share the row, let the stock view show only `free` (`docs/operate/stock.md#which-select-fits-your-table`).
+      zh: 如果普通订单共用这行库存，请让库存视图改为只提供 `free`（`docs/operate/stock.md#which-select-fits-your-table`）。
+
 returns_waiting:
   by_cause: true
   title:
@@ -1600,87 +1560,15 @@ returns_waiting:
     zh: 已取消订单的库存无法退回
   means:
     en: >-
-      The shop's sold counter does not match its active order count, so it might reject an order for a returned unit. No
-      units of this version are returned until the two match. If the cause is `redis_refused`, the problem is corrupt
-      Redis data instead, and only the affected reservations keep their units.
-    zh: 商城的已售计数与有效订单数不一致，退回的库存即使被抢到也可能无法成单。两者对平之前，该版本不退回任何库存。若原因是 `redis_refused`，则是 Redis 数据损坏，只有受影响的库存无法退回。
+      Redis refuses to return them, because its data is corrupt. Only the affected reservations keep their units. A task with
+      another cause than `redis_refused` is from release 0.11.0 or earlier, and closes automatically.
+    zh: Redis 的数据已损坏，因此拒绝退回这些库存，只有受影响的预占会继续占用库存。原因不是 `redis_refused` 的任务来自 0.11.0 或更早的发行版，会自动关闭。
   steps:
-    - en: '`reconciler status` shows both numbers. Fix the incorrect one, and the task closes automatically.'
-      zh: 用 `reconciler status` 查看两边的数字。修正错误的一方后，任务会自动结束。
+    - en: 'The task closes automatically once the units are returned. `reconciler task show {task}` lists their reservations.'
+      zh: 库存退回后任务会自动结束。`reconciler task show {task}` 会列出相应的预占。
   wait:
-    en: These units stay unsold. If the counter is below the order count, the shop can also oversell.
-    zh: 这部分库存会少卖；若计数低于订单数，商城还可能超卖。
-
-returns_waiting/offers_too_many:
-  title:
-    en: Reselling waits, because the shop's total lacks units of cancelled orders
-    zh: 商城库存总量少了已取消订单的库存，库存退回正在等待
-  means:
-    en: >-
-      The shop's total has fallen, and the daemon may not write the units off automatically: they are too many, or the orders
-      could be shipped ones that the order view calls inactive. Returning those would tell paid buyers that they are cancelled.
-      Until this is resolved, no units of this version are returned.
-    zh: 商城的库存总量减少了，但守护进程不能自动报损：数量太多，或者这些订单可能已经发货，只是被订单视图标为无效。退回这类订单的库存，已付款的用户会被告知订单已取消。在此期间该版本不退回任何库存。
-  steps:
-    - en: >-
-        If the units are gone and the orders are really cancelled, you can also approve: `reconciler task approve {task} --reason
-        "why"`. Redis then gives up the missing units, and returns resume.
-      zh: 如果这些库存确已损耗，订单也确已取消，也可以直接批准：`reconciler task approve {task} --reason "理由"`。Redis 会撤回缺少的件数，库存退回随即恢复。
-  wait:
-    en: Waiting is safe. The units of cancelled orders stay unsold.
-    zh: 可以等，只是已取消订单的库存会少卖。
-
-returns_waiting/sold_above_orders:
-  means:
-    en: >-
-      The shop's sold counter is above its active order count, for example after regular orders, staff orders or refunds without
-      restocking. The difference is too large for the daemon to record automatically. Until it is resolved, no units of
-      this version are returned, and Redis may offer stock that the shop does not have.
-    zh: 商城的已售计数多于有效订单数，常见原因是普通订单、退款未归还库存，或员工手工下单。差额超出了守护进程自动入账的范围。在此期间该版本不退回任何库存，Redis 还可能放出商城没有的库存。
-  steps:
-    - en: >-
-        If the counter is correct, record the difference: `reconciler task approve {task} --reason "why"`. The daemon
-        then deducts that many units from Redis, and returns resume.
-      zh: 如果计数是对的，请将差额入账：`reconciler task approve {task} --reason "理由"`。Redis 会扣留相应件数，库存退回随即恢复。
-    - en: Otherwise, restock the cancelled orders. Never lower the counter just to match. The task then closes automatically.
-      zh: 如果计数有误，请为已取消的订单归还库存，切勿为了对平而调低计数。任务随后会自动结束。
-
-returns_waiting/shop_has_fewer:
-  title:
-    en: Reselling waits, because regular orders or losses have taken units of the sale
-    zh: 普通订单或损耗占用了秒杀库存，库存退回正在等待
-  means:
-    en: >-
-      Your stock table has fewer free units than the sale has unsold, for example after regular orders, a write-off or refunds
-      without restocking. The shortage is too large to record automatically, or keeps changing. Until it is recorded, no units of
-      this version are returned, and Redis may offer units that the shop does not have.
-    zh: 库存表的剩余数量少于秒杀尚未售出的数量，常见原因是普通订单、报损，或退款未归还库存。缺口超出了自动入账的范围，或仍在不断变化。入账之前该版本不退回任何库存，Redis 还可能放出商城没有的库存。
-  steps:
-    - en: >-
-        If your table's free units are correct, record the shortage: `reconciler task approve {task} --reason "why"`. Redis
-        then withholds the missing units, and returns resume unless the shortage has grown.
-      zh: 如果库存表的剩余数量正确，请将缺口入账：`reconciler task approve {task} --reason "理由"`。Redis 会扣留缺少的件数；只要缺口没有扩大，库存退回随即恢复。
-    - en: >-
-        If regular orders keep changing the shortage, use a stock view that shows only `free`, set `stock.follow: down`, and restart the daemon.
-        It then follows the shortage and resells without approvals.
-      zh: '如果普通订单使缺口不断变化，请使用提供 `free` 的库存视图，设置 `stock.follow: down` 并重启守护进程。此后它会自动跟随缺口并退回库存，无需批准。'
-  wait:
-    en: Do not wait while buyers are still arriving. Anyone who reserves a missing unit is rejected.
-    zh: 仍有用户在抢购时不能等，抢到缺货库存的用户都会被拒绝。
-
-returns_waiting/sold_below_orders:
-  means:
-    en: >-
-      The shop's sold counter is below its active order count, so its own stock check would allow too many orders, unless shipping has lowered it. Until
-      this is resolved, no units of this version are returned.
-    zh: 商城的已售计数少于有效订单数。除非是发货调低了计数，否则其自身的库存校验会多放行。在此期间该版本不退回任何库存。
-  steps:
-    - en: >-
-        If those orders were not meant to deduct stock, record the difference: `reconciler task approve {task} --reason
-        "why"`. Returns resume, and the difference is not added to the stock in Redis.
-      zh: 如果这些订单本就不应扣库存，请将差额入账：`reconciler task approve {task} --reason "理由"`。库存退回随即恢复，Redis 不会因此增加库存。
-    - en: Otherwise, raise the counter. The task then closes automatically.
-      zh: 否则请调高计数，任务随后会自动结束。
+    en: Waiting is safe. These units stay unsold.
+    zh: 可以等，只是这部分库存会少卖。
 
 cancelled_order_holds_stock:
   title:

@@ -55,9 +55,6 @@ action.rebuild:
 action.import:
   en: register the version
   zh: 登记该版本
-action.book:
-  en: book the difference
-  zh: 差额入账
 action.recount:
   en: recount the stock
   zh: 重新盘点

@@ -354,10 +354,6 @@ todo.some:
   en: '{n} things need you.'
   one: 1 thing needs you.
   zh: '{n} 项待处理。'
-todo.leftovers:
-  en: '{n} units of rolled versions are not on sale.'
-  one: 1 unit of a rolled version is not on sale.
-  zh: 已切换的版本中有 {n} 件库存未在售。
 todo.not_urgent:
   en: Nothing is urgent.
   zh: 暂无紧急事项。
@@ -923,12 +919,6 @@ ready.no_row:
 ready.no_row_step:
   en: Add it to your stock table with {units} free, or its buyers may get no order.
   zh: 请在库存表中补上该记录，可用数量为 {units} 件，否则用户可能无法下单。
-ready.no_row_or_empty:
-  en: The shop has no stock row for a rolled SKU, or its shared row has no free units
-  zh: 商城没有某个已切换版本的 SKU 的库存记录，或其共用记录已无可用库存
-ready.no_row_or_empty_step:
-  en: Add the new version's row with {units} free. If one row serves all versions, restock it instead. Otherwise buyers may get no order.
-  zh: 请补上新版本的库存记录，可用数量为 {units} 件；如果各版本共用一条记录，则为它补货。否则用户可能无法下单。
 ready.redis_unread:
   en: The sale is unchecked, because Redis cannot be read
   zh: 秒杀未检查：无法读取 Redis
@@ -1064,20 +1054,52 @@ rounds.cancelled_or_unsold:
   one: 1 unit that an earlier round left unsold, or whose order was cancelled, is not on sale
   zh: 之前轮次中未售出或订单已取消的 {n} 件库存未在售
 rounds.cancelled_step:
-  en: >-
-    If this round already has all that you want to sell, do nothing. Otherwise run
-    `reconciler scope supply {flags} --add {units} --reason "earlier-round-{serial}"`.
-  zh: 如果本轮已包含你想售卖的全部库存，则无需处理。否则请运行 `reconciler scope supply {flags} --add {units} --reason "earlier-round-{serial}"`。
+  en: 'If this round already has all that you want to sell, do nothing. Otherwise {steps}'
+  zh: 如果本轮已包含你想售卖的全部库存，则无需处理。否则请{steps}
+rounds.lower_total:
+  en: lower the total of version {number} in your stock table by {units}
+  zh: 把库存表中版本 {number} 的总量调低 {units} 件
+rounds.raise_total:
+  en: raise that of version {number} by {units}
+  zh: 把版本 {number} 的总量调高 {units} 件
+rounds.create_row:
+  en: create a stock row for version {number} with {units} free
+  zh: 为版本 {number} 新建一条库存记录，可用数量为 {units} 件
+rounds.cancelled_if_goods:
+  en: Add them only if you still have these goods.
+  zh: 只有确实还有货时才可追加。
+rounds.add:
+  en: run `reconciler scope supply {flags} --add {units} --reason "earlier-round-{serial}"`.
+  zh: 运行 `reconciler scope supply {flags} --add {units} --reason "earlier-round-{serial}"`。
+rounds.cancelled_unchecked:
+  en: The daemon cannot see your stock, so add only units that you have restocked, and whose orders can no longer be paid.
+  zh: 守护进程看不到商城库存，因此只应追加已归还库存、且订单不会再被支付的部分。
 rounds.cancelled_withdrawn:
   en: If the units that you withdrew are gone and your table still counts them, first lower your stock and check the status again.
   zh: 如果已撤回的库存已不存在，而库存表仍计入了它们，请先调低库存，再重新查看状态。
-quota.left_behind:
-  en: '{n} units that were withheld before a roll are free again, and not on sale'
-  one: 1 unit that was withheld before a roll is free again, and not on sale
-  zh: 切换版本前暂扣的 {n} 件库存现已可用，但未在售
-quota.left_behind_step:
-  en: To sell them, run `reconciler scope supply {flags} --add {units} --reason "left-behind-{serial}"`.
-  zh: 如需售卖，请运行 `reconciler scope supply {flags} --add {units} --reason "left-behind-{serial}"`。
+quota.withheld:
+  en: '{n} of {quota} units are withheld, because your stock table lacks them'
+  one: 1 of {quota} units is withheld, because your stock table lacks it
+  zh: 库存表中数量不足，{quota} 件中有 {n} 件被暂扣
+quota.withheld_step:
+  en: Withheld units go back on sale once your table has them free.
+  zh: 库存表中重新有货后，暂扣的库存会自动恢复售卖。
+quota.all_withheld:
+  en: All {n} units of a SKU are withheld before its first order
+  one: The only unit of a SKU is withheld before its first order
+  zh: 某个 SKU 尚无订单，其 {n} 件库存已全部被暂扣
+quota.all_withheld_step:
+  en: >-
+    `seckill.stock_evidence` shows nothing free for it. Correct that view or raise your stock, and the units go back on sale.
+    If the goods are gone, run `reconciler scope close {flags} --reason "why"`.
+  zh: '`seckill.stock_evidence` 显示它没有可用库存。修正该视图或调高库存后即恢复售卖。如果确实无货，请运行 `reconciler scope close {flags} --reason "理由"`。'
+quota.no_room:
+  en: '{n} cancelled orders keep their units, because the sale already offers all that it may'
+  one: 1 cancelled order keeps its unit, because the sale already offers all that it may
+  zh: 可售数量已达上限，{n} 笔已取消订单的库存暂不退回
+quota.no_room_step:
+  en: Such units go back on sale once your stock table has them free, as after a restock.
+  zh: 库存表中重新有货（例如归还库存）后，这些库存会自动恢复售卖。
 quota.paid_beyond:
   en: '{n} late payments are beyond the quota'
   one: 1 late payment is beyond the quota
@@ -1104,45 +1126,6 @@ status.unanswered:
   en: '{n} buyers of activity {activity} were released in the last 24 hours without an answer from the shop. For the reasons, run `reconciler report sale --activity {activity}`.'
   one: 1 buyer of activity {activity} was released in the last 24 hours without an answer from the shop. For the reason, run `reconciler report sale --activity {activity}`.
   zh: 过去 24 小时内，活动 {activity} 有 {n} 名用户未得到商城的任何答复就被释放。原因见 `reconciler report sale --activity {activity}`。
-status.leftover:
-  en: '{name} was rolled, and has {units} units of cancelled or deleted orders that nobody can buy there.'
-  zh: '{name} 已切换到新版本，其中还留有 {units} 件已取消或已删除订单的库存，无人能够购买。'
-status.leftover_layout:
-  en: >-
-    The stock layout is unknown, so this number is a guess. If one stock row serves all versions, skip the steps below: run
-    `reconciler scope roll {flags} --stock-layout shared --reason "one row per SKU"`, and check the status again.
-  zh: 库存布局未知，因此该数量只是推测。如果所有版本共用一行库存，请跳过后面的步骤，改为运行 `reconciler scope roll {flags} --stock-layout shared --reason "每个 SKU 一行库存"`，然后重新查看状态。
-status.leftover_unproven:
-  en: >-
-    For {units} of them, the stock view shows a free unit but no cancelled order is left. First count the goods. Sell these only if they are really
-    in stock besides those on sale, and not if their orders were archived or are about to be paid.
-  zh: 其中 {units} 件在库存视图中显示为可用，但找不到对应的已取消订单。请先清点实物，确认在售库存之外确有货源再售卖；若订单只是被归档或即将支付，请勿售卖。
-status.leftover_refuted:
-  en: They must leave the old row either way. If they are not in stock, only lower the total of version {from} by {units}.
-  zh: 无论是否有货，它们都不应留在旧版本的记录中。如果没有货，只需把版本 {from} 的总量调低 {units} 件。
-status.leftover_own:
-  en: >-
-    If your shop has restocked them, first move {units} units in your stock table from the total of version {from} to that
-    of version {to}, unless they are there already. If orders of version {from} were archived, count the goods first.
-  zh: 如果商城已收回这些库存，请先在库存表中把 {units} 件从版本 {from} 的总量移到版本 {to}（已计入则不必再移）。若版本 {from} 有订单已归档，请先清点实物。
-status.leftover_follow:
-  en: 'To sell them: `reconciler scope supply {flags} --follow --reason "counted after the roll"`'
-  zh: 要继续售卖，请运行：`reconciler scope supply {flags} --follow --reason "切换版本后已清点"`
-problem.doubtful:
-  en: '{n} units stay off sale, because late payments of an earlier version may have used them'
-  one: 1 unit stays off sale, because a late payment of an earlier version may have used it
-  zh: '{n} 件库存暂不售卖，因为旧版本的延迟支付可能已用掉它们'
-problem.doubtful_step:
-  en: >-
-    Count the goods. If the units are missing, lower the total of version {version} in your stock table by {units}. If they are in stock
-    besides those on sale, run `reconciler scope supply {flags} --add {units} --reason "counted-{serial}"`; with `shop.stock`, lower that total first too.
-  zh: 请清点实物。如果没有货，请把库存表中版本 {version} 的总量调低 {units} 件。如果在售库存之外确有货源，请运行 `reconciler scope supply {flags} --add {units} --reason "counted-{serial}"`；使用 `shop.stock` 时，同样要先调低该总量。
-status.leftover_counted:
-  en: 'To sell them: `reconciler scope supply {flags} --add {units} --from-version {from} --reason "counted-{serial}"`'
-  zh: 要继续售卖，请运行：`reconciler scope supply {flags} --add {units} --from-version {from} --reason "counted-{serial}"`
-status.leftover_supply:
-  en: 'To sell them: `reconciler scope supply {flags} --add {units} --from-version {from} --reason "cancelled after the roll"`'
-  zh: 要继续售卖，请运行：`reconciler scope supply {flags} --add {units} --from-version {from} --reason "切换版本后取消的订单"`
 status.supply_open:
   en: 'A stock adjustment is unfinished: see `reconciler transfer list --open`.'
   zh: 有库存增减尚未完成，见 `reconciler transfer list --open`。
@@ -1198,14 +1181,6 @@ ask.roll:
     This closes 1 sale permanently and moves its remaining stock to version {version}. To change only the schedule, use
     `scope reschedule`.
   zh: 此操作将永久关闭 {n} 个秒杀，剩余库存转入版本 {version} 继续售卖。如只需调整时间，请用 `scope reschedule`。
-ask.roll_queued:
-  en: '{n} buyers are queued. The roll pauses the sale for up to {time} so that they get their orders. Any who are left lose their purchase.'
-  one: 1 buyer is queued. The roll pauses the sale for up to {time}, and the buyer loses the purchase if no order is created by then.
-  zh: 有 {n} 位用户正在排队。版本切换会先暂停秒杀，最多等待 {time} 让其成单；届时仍在排队的用户将购买失败。
-ask.drop:
-  en: '{n} buyers are still queued and would lose their purchase. "No" resumes the sale. Roll anyway?'
-  one: 1 buyer is still queued and would lose the purchase. "No" resumes the sale. Roll anyway?
-  zh: 仍有 {n} 位用户在排队，继续切换将导致其购买失败。选择“否”将恢复售卖。仍要切换吗？
 ask.replace:
   en: The new version ends the current one permanently, and gets none of its units.
   zh: 新版本会永久结束当前版本，且不会继承其库存。
@@ -1351,9 +1326,9 @@ account.lead_beyond_quota:
 account.paid_beyond_quota:
   en: Paid beyond the quota
   zh: 超出投放量的延迟支付
-account.lead_without_order:
-  en: The shop counts {n} more as sold without an order of this sale.
-  zh: 另有 {n} 件被商城计为已售，但没有本场的订单。
+account.lead_withheld:
+  en: Another {n} were withheld, because the shop lacked them.
+  zh: 另有 {n} 件因商城库存不足而被暂扣。
 account.lead_as_of:
   en: The numbers are as of {at} {zone}.
   zh: 数据截至 {at}（{zone}）。
@@ -1369,12 +1344,18 @@ account.lead_final:
 account.sold_without_order:
   en: Counted as sold without an order
   zh: 计为已售但无订单
+account.withheld:
+  en: Withheld
+  zh: 暂扣
 account.supplies:
   en: Stock adjustments
   zh: 库存增减记录
 account.supply:
   en: Change
   zh: 类型
+account.by_daemon:
+  en: the daemon
+  zh: 守护进程
 account.supply_plain:
   en: added or withdrawn
   zh: 追加或撤回

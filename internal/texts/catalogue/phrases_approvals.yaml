@@ -63,42 +63,21 @@ approval.resend_differs:
     The daemon's message differs from the gateway's: {differences}. If the consumer depends on that, these buyers get no
     order. Apply the message settings that `reconciler doctor` suggests, restart the daemon, and then resend.
   zh: 守护进程的消息与网关的不一致：{differences}。如果消费者依赖这些内容，这些用户仍然无法成单。请按 `reconciler doctor` 的建议修改消息配置，重启守护进程后再重发。
-approval.restock_unknown:
-  en: 'the restock cannot be checked without the sold counter in `seckill.stock_evidence`: {error}'
-  zh: 没有 `seckill.stock_evidence` 中的已售计数，无法核对库存是否已回补：{error}
-approval.layout_unknown:
+approval.no_counter:
+  en: the restock cannot be checked, because `seckill.stock_evidence` shows no sold counter for this sale.
+  zh: 无法核对库存是否已回补，因为 `seckill.stock_evidence` 中没有本场秒杀的已售计数。
+approval.orders_unknown:
+  en: the restock cannot be checked, because {n} orders have an unknown status or version. Run `reconciler reconcile`, fix that, and approve again.
+  one: the restock cannot be checked, because 1 order has an unknown status or version. Run `reconciler reconcile`, fix that, and approve again.
+  zh: 无法核对库存是否已回补，因为有 {n} 笔订单的状态或版本未知。请运行 `reconciler reconcile`，排除后再批准。
+approval.accept_and_add:
   en: >-
-    the restock cannot be checked, because the stock layout after the roll is unknown. If each version has its own stock row, run
-    `reconciler scope roll {flags} --stock-layout separate`. If one row serves all versions, run
-    `reconciler scope roll {flags} --stock-layout shared`. Then approve again
-  zh: 切换版本后的库存布局未知，无法核对库存是否已回补。如果每个版本各有一行库存，请执行 `reconciler scope roll {flags} --stock-layout separate`；如果所有版本共用一行，请执行 `reconciler scope roll {flags} --stock-layout shared`。然后重新批准
-approval.layout_unknown_without_row:
-  en: >-
-    the restock cannot be checked, because this version has no stock row and the stock layout after the roll is unknown. If one row serves
-    all versions, run `reconciler scope roll {flags} --stock-layout shared` and approve again. If each version had its own row, stating that
-    does not allow the release. Keep the units reserved instead: `reconciler task approve {task} --action accept --reason "why"`
-  zh: 该版本没有库存行，且切换版本后的库存布局未知，无法核对库存是否已回补。如果所有版本共用一行，请执行 `reconciler scope roll {flags} --stock-layout shared`，然后重新批准。如果每个版本原本各有一行，即使声明该布局也无法释放，请改为保持库存占用：`reconciler task approve {task} --action accept --reason "理由"`
-approval.row_replaced:
-  en: >-
-    the restock cannot be checked, because the stock layout is recorded as shared, but the row's total of {total} is that of the newest version
-    alone. If the shop has replaced the row, run `reconciler scope roll {flags} --stock-layout separate`. If it has lowered the total, run
-    `reconciler reconcile` and follow its advice until Redis matches the row. Then approve again. If the row was replaced, the units of an
-    earlier version cannot be released. Keep them reserved: `reconciler task approve {task} --action accept --reason "why"`
-  zh: 库存布局记录为共用一行，但该行的总量 {total} 只等于最新版本的库存，无法核对库存是否已回补。如果商城已替换该行，请执行 `reconciler scope roll {flags} --stock-layout separate`；如果商城调低了总量，请执行 `reconciler reconcile` 并按其建议操作，直到 Redis 与该行一致。然后重新批准。如果该行已被替换，较早版本的库存无法释放，请保持其占用：`reconciler task approve {task} --action accept --reason "理由"`
-approval.no_own_counter:
-  en: >-
-    the restock cannot be checked, because the stock view has no counter of this sale alone. Accept the loss:
-    `reconciler task approve {task} --action accept --reason "why"`.
-  zh: 库存视图中没有只统计本场秒杀的计数，无法核对库存是否已回补。请接受损失：`reconciler task approve {task} --action accept --reason "理由"`。
-approval.no_own_counter_add:
-  en: 'Then replace the lost units from your spare ones: `reconciler scope supply {flags} --add UNITS --reason "why"`'
-  zh: 然后用多余的库存补上损失的件数：`reconciler scope supply {flags} --add UNITS --reason "理由"`
-approval.no_own_counter_follow:
-  en: 'If the orders were restocked, then put their units back on sale: `reconciler scope supply {flags} --follow --reason "why"`'
-  zh: 如果这些订单的库存已回补，再把它们重新放出售卖：`reconciler scope supply {flags} --follow --reason "理由"`
+    You can accept the loss instead: `reconciler task approve {task} --action accept --reason "why"`. If your table has the
+    units free, then put them back on sale: `reconciler scope supply {flags} --add UNITS --reason "why"`
+  zh: 也可以改为接受损失：`reconciler task approve {task} --action accept --reason "理由"`。如果库存表中有相应的剩余库存，再把它们重新放出售卖：`reconciler scope supply {flags} --add UNITS --reason "理由"`
 approval.not_restocked:
-  en: the unit may not be restocked, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders
-  zh: 库存可能尚未回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单
+  en: the unit may not be restocked, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders.
+  zh: 库存可能尚未回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单。
 approval.restock_vouched:
   en: >-
     No order table has these orders, and the shop's sold counter equals its number of active orders. That compares only two sums.
@@ -341,22 +320,14 @@ covered.step:
 covered.wait:
   en: Yes. This is only a notice.
   zh: 可以。这只是一条提示。
-offer.book:
-  en: >-
-    record {difference} as the difference between the shop's stock table and this sale, and withhold {units} units in
-    Redis; reselling then resumes, and the shop's stock is unchanged
-  zh: 将商城库存表与本场秒杀之间的差额 {difference} 入账，并在 Redis 中扣留 {units} 件；之后库存退回继续进行，商城库存不变
 offer.not_compared:
   en: >-
     the sale cannot be compared with the shop's stock now. `reconciler reconcile {flags}` says why. Fix that, and approve
     again
   zh: 目前无法将该秒杀与商城库存比对。请用 `reconciler reconcile {flags}` 查看原因，排除后再批准
-offer.again:
-  en: put {units} units back on sale that were withdrawn to match the shop; the shop's stock is unchanged
-  zh: 将此前为跟随商城而撤回的 {units} 件重新放出售卖；商城库存不变
 offer.follow:
-  en: withdraw {units} units from Redis to match the shop's available stock; the shop's stock is unchanged
-  zh: 从 Redis 撤回 {units} 件，使其可售数量与商城剩余库存一致；商城库存不变
+  en: withhold {units} units in Redis until the shop has them free again; the shop's stock is unchanged
+  zh: 在 Redis 中扣留 {units} 件，直到商城重新有剩余库存；商城库存不变
 doctor.ok:
   en: ok
   zh: 正常
@@ -823,9 +794,6 @@ adopt.mark_stock_overdrawn:
 adopt.mark_stock_negative:
   en: In {count} of the sampled rows of stock.sql, free is below 0, which the daemon counts as 0. Is the column right?
   zh: stock.sql 的抽样结果中有 {count} 行的 free 小于 0，守护进程会按 0 处理。列选对了吗？
-adopt.stock_ignores_free:
-  en: stock.sql shows free beside total and sold, so free is ignored. If regular orders or shipping change this row, select only free, and plan again.
-  zh: stock.sql 同时提供了 free、total 和 sold，因此 free 会被忽略。如果普通订单或发货也会改动这一行，请只查询 free，并重新生成方案。
 adopt.mark_stock_repeated:
   en: stock.sql has several rows for one SKU, which the daemon will add up. That is right for warehouses, but not for rows that a join repeats. For a row per version, select activity_version too, and plan again.
   zh: stock.sql 中同一商品有多行，守护进程会把它们相加。分仓库存可以这样，连接产生的重复行则不行。如果每个版本一行，请同时查询 activity_version，并重新生成方案。

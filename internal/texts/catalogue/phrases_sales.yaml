@@ -461,18 +461,6 @@ list.default_used:
   en: '{n} SKUs have no units and get the default of {units}. The first is {sku} in line {line}.'
   one: SKU {sku} in line {line} has no units and gets the default of {units}.
   zh: '{n} 个 SKU 未填数量，使用默认数量 {units}。第一个是第 {line} 行的 {sku}。'
-roll.drains:
-  en: The sale is stopped. Waiting for the orders of {n} queued buyers.
-  one: The sale is stopped. Waiting for the order of 1 queued buyer.
-  zh: 秒杀已停售，正在等待 {n} 位排队用户成单。
-roll.drops:
-  en: '{n} queued buyers lose their purchase and must buy again. Check the consumer, and allow a longer --wait next time.'
-  one: 1 queued buyer loses the purchase and must buy again. Check the consumer, and allow a longer --wait next time.
-  zh: '{n} 位排队用户购买失败，需要重新下单。请检查消费者，下次可调大 --wait。'
-roll.drops_silent:
-  en: '{n} queued buyers lose their purchase: the consumer took their messages and gave no answer. Unless it declined them on purpose, check its log.'
-  one: '1 queued buyer loses the purchase: the consumer took the message and gave no answer. Unless it declined the buyer on purpose, check its log.'
-  zh: '{n} 位排队用户将购买失败：消费者已消费其消息，但既未成单也未拒单。如非有意拒单，请检查消费者日志。'
 roll.resumed:
   en: '{n} reservations are still undecided after the pause. The sale is open again, and the roll continues once they are decided.'
   one: 1 reservation is still undecided after the pause. The sale is open again, and the roll continues once it is decided.
@@ -498,8 +486,8 @@ roll.catalogs_differ:
 roll.shortage:
   en: >-
     SKU {sku}: version {version} offers {left} instead of {unsold}, because your stock table has no more free.
-    If you restock, `reconciler status` shows any step that is needed to sell the rest.
-  zh: SKU {sku}：库存表中的空闲库存不足，版本 {version} 的可售数量为 {left}，而非 {unsold}。补货后，如需操作才能出售其余库存，`reconciler status` 会给出提示。
+    The rest is withheld, and goes on sale if you restock.
+  zh: SKU {sku}：版本 {version} 的可售数量为 {left} 而非 {unsold}，因为商城库存表中没有更多可用库存。其余部分已暂扣，补货后会自动恢复售卖。
 roll.excess:
   en: >-
     SKU {sku}: Redis offers {excess} more than your stock table has free, so the last buyers may be rejected.
@@ -510,9 +498,8 @@ roll.excess_unchecked:
   zh: Redis 中的可售数量可能多于商城库存：{error}。
 roll.excess_after:
   en: >-
-    A roll can pass the excess on to the new version. Once that is open, run `reconciler reconcile --repair --activity {activity}`,
-    and decide its task in `reconciler task list`.
-  zh: 版本切换可能把多出的数量带入新版本。新版本开售后，请运行 `reconciler reconcile --repair --activity {activity}`，再处理 `reconciler task list` 中新版本的任务。
+    Once the sale is open, run `reconciler reconcile --repair --activity {activity}`, and decide any task in `reconciler task list`.
+  zh: 开售后请运行 `reconciler reconcile --repair --activity {activity}`，并处理 `reconciler task list` 中的任务（如有）。
 roll.dead_letters:
   en: >-
     Dead letters delay the roll. When their reservations expire, a `dead_letter` task offers to resend them, unless they are released automatically.

@@ -42,12 +42,12 @@ var groups = []group{
 			{label: "account.offered", value: u.Offered},
 			{label: "account.added", value: u.Added - u.PaidBeyondQuota},
 			{label: paidBeyondQuota, value: u.PaidBeyondQuota},
-			{label: "account.withdrawn", value: u.Withdrawn - u.SoldWithoutOrder},
+			{label: "account.withdrawn", value: u.Withdrawn - u.Withheld},
 			{label: "account.total_units", value: u.Total(), style: sumRow},
 			{label: "account.sold", value: u.Sold},
 			{label: "account.paid", value: u.Paid, style: partRow, extra: true},
 			{label: "account.unpaid", value: u.Unpaid, style: partRow, extra: true},
-			{label: soldWithoutOrder, value: u.SoldWithoutOrder},
+			{label: withheld, value: u.Withheld},
 			{label: "account.held_by_cancelled", value: u.HeldByCancelled},
 			{label: "account.held_for_waiting", value: u.HeldForWaiting},
 			{label: "account.available", value: u.Left},
@@ -93,15 +93,15 @@ var groups = []group{
 
 // People see these figures only if they are not zero.
 const (
-	soldWithoutOrder = "account.sold_without_order"
-	paidBeyondQuota  = "account.paid_beyond_quota"
-	unitsArchived    = "account.units_archived"
-	buyersArchived   = "account.buyers_archived"
+	withheld        = "account.withheld"
+	paidBeyondQuota = "account.paid_beyond_quota"
+	unitsArchived   = "account.units_archived"
+	buyersArchived  = "account.buyers_archived"
 )
 
 // shown reports whether a total gets a row or a column for people.
 func (f figure) shown() bool {
-	rare := slices.Contains([]string{soldWithoutOrder, paidBeyondQuota, unitsArchived, buyersArchived}, f.label)
+	rare := slices.Contains([]string{withheld, paidBeyondQuota, unitsArchived, buyersArchived}, f.label)
 
 	return (!f.extra || f.value != figures.Unknown) && (!rare || f.value != 0)
 }
@@ -157,7 +157,7 @@ func (s *Statement) unitsPicture(u figures.Units) string {
 	}{
 		{"account.sold", u.Sold, 1},
 		{"account.available", u.Left, 0},
-		{soldWithoutOrder, u.SoldWithoutOrder, 1},
+		{withheld, u.Withheld, 1},
 		{"account.held_by_cancelled", u.HeldByCancelled, 2},
 		{"account.held_for_waiting", u.HeldForWaiting, 2},
 		{unitsArchived, u.Archived, 1},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/report/salereport"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/texts/markup"
 	"github.com/seckill/reconciler/reconcile"
@@ -50,8 +51,8 @@ func (s *Statement) addLead(a *salereport.Report) {
 	if u.PaidBeyondQuota > 0 {
 		sold = texts.Sentences(sold, texts.Say("account.lead_beyond_quota", "n", s.number(u.PaidBeyondQuota)))
 	}
-	if u.SoldWithoutOrder > 0 {
-		sold = texts.Sentences(sold, texts.Say("account.lead_without_order", "n", s.number(u.SoldWithoutOrder)))
+	if u.Withheld > 0 {
+		sold = texts.Sentences(sold, texts.Say("account.lead_withheld", "n", s.number(u.Withheld)))
 	}
 	if b.Queued != figures.Unknown {
 		sold = texts.Sentences(sold, texts.Say("account.lead_buyers", "queued", s.number(b.Queued), "nothing", s.number(b.Refused+b.Released)))
@@ -217,7 +218,7 @@ func allFigures(f salereport.Figures) (all []figure) {
 // csvFigures has the figure that came with release 0.4.0 last, so that the older columns keep their places.
 func csvFigures(f salereport.Figures) []figure {
 	all := allFigures(f)
-	for _, added := range []string{soldWithoutOrder, unitsArchived, buyersArchived} {
+	for _, added := range []string{withheld, unitsArchived, buyersArchived} {
 		i := slices.IndexFunc(all, func(f figure) bool { return f.label == added })
 		all = slices.Concat(all[:i], all[i+1:], all[i:i+1])
 	}
@@ -241,9 +242,15 @@ func (s *Statement) addAdjustments(a *salereport.Report) {
 			if adjustment.Units > 0 {
 				units = "+" + units
 			}
+
+			actor := adjustment.Actor
+			if pgstore.ClosedByDaemon(actor) {
+				actor = s.word("account.by_daemon")
+			}
+
 			section.Rows = append(section.Rows, Row{Cells: []string{
 				sku.SKUID, strconv.FormatInt(adjustment.Version, 10), s.word(cmp.Or(adjustmentKinds[adjustment.Kind], adjustmentKinds["supply"])),
-				adjustment.Actor, adjustment.Reason, s.stamp(&adjustment.Last), units,
+				actor, s.say(texts.Translate(adjustment.Reason)), s.stamp(&adjustment.Last), units,
 			}})
 		}
 	}
@@ -322,7 +329,7 @@ func (s *Statement) addVersions(a *salereport.Report) {
 }
 
 // csvLabels are the released names of the columns that other formats call otherwise.
-var csvLabels = map[string]string{"account.total_units": "account.to_sell", "account.available": "account.left"}
+var csvLabels = map[string]string{"account.total_units": "account.to_sell", "account.available": "account.left", withheld: "account.sold_without_order"}
 
 // fillCSV makes a row for each SKU and one for the total. The columns of the reasons come last, since they vary.
 func (s *Statement) fillCSV(a *salereport.Report) {

@@ -174,11 +174,11 @@ func TestTheLeadStatesOnlyWhatIsKnown(t *testing.T) {
 
 func TestOperatorsReadTheirOwnZoneAndWhatStaffSold(t *testing.T) {
 	a := example("delivery 4711")
-	a.Total.Units.SoldWithoutOrder = 7
+	a.Total.Units.Withheld = 7
 	written := write(t, statement.Of(a, texts.English, time.FixedZone("UTC+08:00", 8*3600)), "table")
 	for _, want := range []string{
 		`as of 2026-11-11 22:00:00 UTC\+08:00\. They can still change`, `20:00:00 – 2026-11-11 20:30:00`,
-		`Withdrawn +33\n`, `Total +10,467\n`, `without an order +7\n`, `olga +delivery 4711 .* \+250\n`,
+		`Withdrawn +33\n`, `Total +10,467\n`, `Withheld +7\n`, `olga +delivery 4711 .* \+250\n`,
 	} {
 		if !regexp.MustCompile(want).MatchString(written) {
 			t.Errorf("no %s in\n%s", want, written)

@@ -1,0 +1,44 @@
+//go:build integration
+
+package console_test
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/stock/sales"
+)
+
+func TestPagesAdviseAddingTheUnitsOfARolledVersion(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t, asOperator(t))
+	old := s.sellToo("tee")[0]
+	s.sellUnits(old, 6)
+	s.operate(func(m *sales.Manager) error {
+		_, err := m.Roll(t.Context(), sales.Roll{ActivityID: old.ActivityID, To: 8}, "alice", "new prices")
+		return err
+	})
+	next := old
+	next.Version = 8
+
+	s.exec(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE user_id < 'buyer-7-3'`)
+
+	v := s.browser(changeToken)
+	for _, path := range []string{"/", s.activityPath(), versionPath(old), versionPath(next)} {
+		reads(t, v.page(path), "3 units of orders that were cancelled in an earlier round", "lower the total of version 7 in your stock table by 3")
+	}
+	reads(t, v.page(s.versionPath()), "!in an earlier round")
+	reads(t, s.browser(readToken).page("/"), "3 units of orders")
+
+	s.exec(`UPDATE shop.stock SET total = total - 3 WHERE (sku_id, activity_version) = ('tee', 7)`)
+	reads(t, v.page("/"), "3 units of orders", "!lower the total")
+
+	reads(t, v.press(v.page(versionPath(next)+"/supply?action=add&units=3"), "add", "cancelled"), "Stock adjusted")
+	reads(t, v.page(versionPath(next)), "!in an earlier round", "Available 47")
+	reads(t, v.page(s.activityPath()), "Sold 3 Total: 250")
+
+	var total int
+	if err := s.db.QueryRow(t.Context(), `SELECT sum(total) FROM shop.stock WHERE sku_id = 'tee'`).Scan(&total); total != 50 {
+		t.Errorf("the shop has %d units, %v", total, err)
+	}
+}

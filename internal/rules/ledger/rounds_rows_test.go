@@ -1,0 +1,25 @@
+package ledger_test
+
+import (
+	"testing"
+
+	"github.com/seckill/reconciler/internal/rules/ledger"
+)
+
+func TestEqualRowsCountOnceUnlessEachMatchesItsOrders(t *testing.T) {
+	round := func(orders, total, sold int64) ledger.Round {
+		return ledger.Round{Version: ledger.Version{Orders: ledger.Orders{Active: orders}, Row: &ledger.Row{Total: total, Sold: sold}}}
+	}
+
+	for name, c := range map[string]struct {
+		rounds ledger.Rounds
+		want   int64
+	}{
+		"one row under each version":    {ledger.Rounds{round(25, 100, 20), round(0, 100, 20)}, -5},
+		"two sold-out rows and a third": {ledger.Rounds{round(100, 100, 100), round(100, 100, 100), round(21, 20, 21)}, 0},
+	} {
+		if got, counted := c.rounds.SoldWithoutOrder(); !counted || got != c.want {
+			t.Errorf("%s: %d units are sold without an order, want %d", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package ledger
+
+// Sale is a version with what a count of Redis adds.
+type Sale struct {
+	Version
+	Holding int64 // units that cancelled orders keep in the buckets that sell
+	// Idle is the units that nobody can buy: unsold in closed buckets, or reserved for an order that has vanished or that staff
+	// have moved to another SKU. An order that they have moved here has its unit elsewhere, and counts as -1.
+	Idle int64
+	// Unsteady means that a bucket changed while it was read, so that Idle may be too high.
+	Unsteady bool
+}
+
+// Offered is the units that buyers can get or have reserved. It is below zero if orders wait for a unit.
+func (s Sale) Offered() int64 { return s.Units() - s.Standing() - s.Holding - s.Idle }
+
+// Gap is how far the offer is below its target.
+func (s Sale) Gap() int64 { return s.Target() - s.Offered() }
+
+// Move is the units that close a gap. It either withholds, or returns and restores.
+type Move struct {
+	Withhold int64
+	Return   int64 // of cancelled orders
+	Restore  int64 // withheld ones
+}
+
+// Move closes the part of the gap that lies between zero and the given one. With 3 withheld units and 10 that cancelled
+// orders hold, a gap of 9 returns 9, and one of 12 returns 10 and restores 2. Unless those are resold, both restore 3.
+func (s Sale) Move(gap int64, resells bool) Move {
+	gap = nearerZero(gap, s.Gap())
+
+	switch {
+	case gap <= 0:
+		return Move{Withhold: -gap}
+	case s.Unsteady:
+		return Move{}
+	}
+
+	var returned int64
+	if resells {
+		returned = min(gap, s.Holding)
+	}
+	return Move{Return: returned, Restore: upTo(s.Withheld, gap-returned)}
+}
+
+// Addable is how many units an operator can add before Redis would offer more than is free. It needs a row. Units that the
+// rule can still put on sale come first: after a delivery of 10 beside 4 withheld units, 6 fit.
+func (s Sale) Addable(resells bool) int64 {
+	offered := s.Offered() + s.Withheld
+	if resells {
+		offered += s.Holding
+	}
+	if s.Unsteady {
+		offered += max(s.Idle, 0)
+	}
+	return s.Free() - offered
+}
+
+// Delivered is the addable units by which a counter's total exceeds the quota. The others are restocked units that the sale
+// already has. A row that shows only its free units may serve other sales too, so it has none.
+func (s Sale) Delivered(resells bool) int64 {
+	if s.Row == nil || s.Row.FreeOnly {
+		return 0
+	}
+	return upTo(s.Addable(resells), s.Row.Total-s.Quota)
+}
+
+// NextQuota is what a roll gives the successor. available is in Redis, and owed is what withdrawals still wait for.
+// A quota of 100 with 20 orders, 5 cancelled ones, 3 withheld units and 72 available passes on 75, and keeps 25.
+func (s Sale) NextQuota(available, owed int64) int64 {
+	return upTo(available+s.Withheld-owed, s.unsold())
+}
+
+// nearerZero returns what two gaps agree on: 12 for 12 and 40, -3 for -3 and -5, and 0 for 12 and -3.
+func nearerZero(a, b int64) int64 {
+	switch {
+	case a > 0 && b > 0:
+		return min(a, b)
+	case a < 0 && b < 0:
+		return max(a, b)
+	default:
+		return 0
+	}
+}

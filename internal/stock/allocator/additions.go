@@ -1,0 +1,52 @@
+package allocator
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reconcile/stockcount"
+)
+
+// CheckAddition refuses to add units that the shop's table lacks. totalRaised is an operator's word, for a version that the stock
+// view does not show. shop.stock needs no check, because the addition raises its total.
+func (k *Keeper) CheckAddition(ctx context.Context, books transfer.Books, units int64, totalRaised bool) error {
+	if reference, err := k.postgres.HasReferenceStock(ctx); err != nil || reference {
+		return err
+	}
+	offers, err := k.Counter().Offers(ctx, stockcount.OfferAsk{VersionID: books.Version.Key, Books: books})
+	if err != nil {
+		return err
+	}
+
+	o := offers[0]
+	switch {
+	case o.Row == nil && totalRaised:
+		return nil
+	case o.Row == nil && o.Unread == nil:
+		return fmt.Errorf("%w: seckill.stock_evidence does not show this version, so confirm with --total-raised that it is %d",
+			pgstore.ErrTotalNotRaised, o.Quota+units)
+	case o.Row != nil && o.Addable(k.resells()) >= units:
+		return nil
+	case o.Unread != nil: // an incomplete count errs toward fewer units, so the table may not be to blame
+		return fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, o.Check())
+	default:
+		return tooFewFreeError{free: o.Free(), requested: units, fitting: o.Addable(k.resells())}
+	}
+}
+
+// tooFewFreeError is [pgstore.ErrTotalNotRaised] for a row that lacks free units, whatever its total.
+type tooFewFreeError struct{ free, requested, fitting int64 }
+
+func (e tooFewFreeError) Error() string {
+	fits := "no unit can be added"
+	if e.fitting > 0 {
+		fits = fmt.Sprintf("at most --add %d fits", e.fitting)
+	}
+
+	return fmt.Sprintf("%v: your table has %d free, which is %d too few for this addition and the sale's unsold units: "+
+		"if more goods have arrived, enter them in your stock table first; as the table stands, %s", transfer.ErrSupplyRefused, e.free, e.requested-e.fitting, fits)
+}
+
+func (tooFewFreeError) Unwrap() error { return pgstore.ErrTotalNotRaised }

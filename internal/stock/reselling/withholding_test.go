@@ -1,0 +1,186 @@
+package reselling_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// This is the table of docs/operate/stock.md.
+func TestRedisOffersTheQuotaAsFarAsTheShopHasIt(t *testing.T) {
+	t.Parallel()
+
+	for name, columns := range map[string]string{"counter": counterColumns, "free": freeColumn} {
+		t.Run(name, func(t *testing.T) {
+			s := newWarehouse(t, 100, 100, columns)
+			buyers := s.sell(60)
+			s.want(s.twice(), "", 40)
+
+			s.orderRegularly(3)
+			s.want(s.twice(), "", 37)
+
+			s.cancel(buyers[:10]...)
+			s.sql(`UPDATE shop.warehouse SET goods = goods - 1`)
+			s.want(s.twice(), "returned=9 shop_has_fewer=1", 46)
+
+			s.refund(buyers[10:30]...) // the view is wrong
+			s.want(s.twice(), "shop_has_fewer=21", 46)
+			s.equal("the tasks", append(kindsAndCauses(s.configuredRepair()), s.openTasks()), []string{""})
+
+			s.setStatus("PAID", 0, buyers[10:30])
+			s.sql(`UPDATE shop.warehouse SET goods = goods + 100`)
+			s.want(s.twice(), "returned=1", 50)
+			s.equal("the journal", s.adjustments(), "withheld -3, withheld 3")
+			s.wantClean()
+		})
+	}
+}
+
+func TestARefundedOrderKeepsItsUnitUntilTheRestock(t *testing.T) {
+	s := newSelling(t, 4)
+	buyers := s.sell(4)
+	s.settings.Returns.Grace = time.Hour
+	s.refund(buyers[0])
+	s.cancel(buyers[1:3]...)
+	s.want(s.sweep(), "grace=2 shop_has_fewer=1", 0)
+
+	s.job.Age(time.Hour)
+	s.want(s.sweep(), "returned=2 shop_has_fewer=1", 2)
+	s.settings.Returns.Grace = time.Millisecond
+	s.want(s.reseller().Twice(t.Context()), "shop_has_fewer=1", 2)
+	s.equal("the tasks", append(kindsAndCauses(s.configuredRepair()), s.openTasks()), []string{""})
+
+	s.sql(`UPDATE shop.stock SET sold = sold - 1`) // the parcel is back
+	s.want(s.twice(), "returned=1", 3)
+	s.equal("the journal, and the shop's total", []string{s.adjustments(), s.shopTotals()}, []string{"", "4"})
+	s.wantClean()
+}
+
+// The room appears when the order's own grace is long over.
+func TestRoomMustLastForTheGrace(t *testing.T) {
+	s := newSelling(t, 1)
+	s.settings.Returns.Grace = time.Hour
+	s.refund(s.sell(1)...)
+	s.sweep()
+	s.job.Age(time.Hour)
+
+	s.sql(`UPDATE shop.stock SET sold = 0`)
+	s.want(s.sweep(), "grace=1", 0)
+	s.job.Age(time.Hour)
+	s.want(s.sweep(), "returned=1", 1)
+}
+
+func TestAUnitThatStaffSoldIsWithheld(t *testing.T) {
+	t.Parallel()
+
+	for name, resells := range map[string]bool{"with reselling": true, "without it": false} {
+		t.Run(name, func(t *testing.T) {
+			s := newSelling(t, 1, 2)
+			s.settings.Returns.Enabled = resells
+			s.want(s.sweep(), "", 1)
+			s.sql(`UPDATE shop.stock SET sold = sold + 1`)
+			s.equal("the tasks before it is withheld", kindsAndCauses(s.repair()), []string(nil))
+			s.equal("for a run that repairs nothing", s.compare(reconcile.Options{}).Verdict, reconcile.VerdictDrift)
+
+			s.want(s.twice(), "", 1)
+			s.equal("available", s.availableIn(s.scope, s.bucket(1)), []int64{1, 1})
+			s.equal("the total that an older daemon reads", s.text(`SELECT total FROM seckill.scope_allocation`), "0")
+			s.wantClean()
+
+			s.sql(`UPDATE shop.stock SET sold = sold - 1`)
+			s.must(s.twice().Err)
+			after := s.availableIn(s.scope, s.bucket(1))
+			s.equal("available once it is back", after[0]+after[1], int64(3))
+			s.wantClean()
+		})
+	}
+}
+
+// The daemon may withhold 5 units of 100 unasked, also in two steps.
+func TestOnlyFollowingDownWithholdsManyUnitsUnasked(t *testing.T) {
+	t.Parallel()
+
+	for name, forbid := range map[string]func(*sale){
+		"stock.follow is off":   func(s *sale) { s.settings.Stock.Follow = config.FollowOff },
+		"repairs are manual":    func(s *sale) { s.settings.Reconcile.Repair = config.RepairOff },
+		"the sale was imported": func(s *sale) { s.sql(`UPDATE seckill.scope SET imported = true, owner_state = state`) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newWarehouse(t, 100, 100, freeColumn)
+			forbid(s)
+
+			for _, step := range []struct{ orders, available int }{{3, 97}, {2, 95}, {1, 95}, {20, 95}} {
+				s.orderRegularly(step.orders)
+				s.want(s.twice(), "", int64(step.available))
+			}
+			s.equal("the task", kindsAndCauses(s.configuredRepair()), []string{"offers_too_many shop_has_fewer"})
+			s.equal("available after the repair", s.available(), int64(95))
+
+			s.approve()
+			s.orderRegularly(5)
+			s.want(s.twice(), "", 69)
+
+			s.orderRegularly(-31)
+			s.want(s.twice(), "", 100) // restoring needs no approval
+			s.equal("the tasks", kindsAndCauses(s.configuredRepair()), []string(nil))
+		})
+	}
+}
+
+func TestTwoPassesWithholdAUnitOnce(t *testing.T) {
+	s := newSelling(t, 3)
+	s.sql(`UPDATE shop.stock SET sold = 1`)
+	stale, err := s.keeper().Plan(t.Context(), s.scope.VersionID())
+	s.must(err)
+	s.want(s.twice(), "", 2)
+	s.sql(`UPDATE shop.stock SET sold = 0`) // the numbers are again those that the stale pass saw
+	s.want(s.twice(), "", 3)
+	_, err = s.keeper().Correct(t.Context(), stale, "test")
+	s.equal("the second is void", errors.Is(err, pgstore.ErrCorrectedMeanwhile), true)
+}
+
+// Three orders are cancelled, and one is restocked. A second pass runs at some point of the first.
+func TestTwoPassesSpendTheSameRoomOnce(t *testing.T) {
+	t.Parallel()
+
+	for name, interrupt := range map[string]func(*sale, func()){
+		"before the hashes":  func(s *sale, other func()) { s.beforeHashes = other },
+		"before the count":   func(s *sale, other func()) { s.beforeBooks = other },
+		"before the scripts": func(s *sale, other func()) { s.job.SetEffects(delayed{s.redis, other}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSale(t, "eve", "bob", "ann")
+			s.settings.Returns.Grace = 0
+			s.cancel("eve")
+			s.refund("bob", "ann")
+
+			s.want(s.look(), "due=1 shop_has_fewer=2", 0)
+
+			var hasRun bool
+			interrupt(s, func() {
+				if hasRun {
+					return
+				}
+
+				hasRun = true
+				s.sql(`UPDATE shop.orders SET status = status WHERE order_id = 'eve'`) // PostgreSQL now lists it last
+				s.want(s.reseller().Sweep(t.Context()), "returned=1 shop_has_fewer=2", 1)
+			})
+
+			s.must(s.sweep().Err)
+			s.equal("the second pass has run, and available", []any{hasRun, s.available()}, []any{true, int64(1)})
+			s.equal("the lowest id has got the room", s.status(s.scope, "ann"), "")
+		})
+	}
+}
+
+func TestAUnitForAWaitingOrderNeedsNoRoom(t *testing.T) {
+	s := paidLate(t)
+	s.refund("bob")
+	s.want(s.twice(), "returned=1", 0)
+	s.equal("ann", s.status(s.scope, "ann"), "ORDER_CREATED")
+}

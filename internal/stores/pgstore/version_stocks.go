@@ -1,0 +1,135 @@
+package pgstore
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/internal/rules/ledger"
+	"github.com/seckill/reconciler/reconcile/stockcount"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// unitsOfVersion is what the buckets of the version a were given.
+const unitsOfVersion = `(coalesce(a.allocated, a.total) + (SELECT sum(b.added - b.withdrawn)::bigint FROM seckill.scope AS b
+	WHERE (b.activity_id, b.sku_id, b.activity_version) = (a.activity_id, a.sku_id, a.activity_version)))`
+
+// withheldOfVersion is the units that the version a keeps off sale. Stored rows of the kind followed count from the highest
+// sum that they ever reached, since an operator has put all up to there on sale.
+const withheldOfVersion = `(
+	SELECT (greatest(max(so_far) FILTER (WHERE kind = 'followed'), 0) - coalesce(sum(amount), 0))::bigint
+	FROM (SELECT kind, amount, sum(amount) OVER (PARTITION BY kind ORDER BY created_at) AS so_far FROM seckill.stock_supply
+	      WHERE a.allocated IS NOT NULL AND (activity_id, sku_id, activity_version) = (a.activity_id, a.sku_id, a.activity_version)
+	      AND kind IN ('withheld', 'followed')) AS journal)`
+
+// keptByRoll is the units that stay with the version a, or NULL if it was not rolled. A roll before 0.12.0 may not have stored
+// them. They are then the total that it expected in the shop's row, less the successor's units.
+const keptByRoll = `CASE WHEN a.moved_at IS NOT NULL THEN coalesce(a.kept, greatest(0, ` + unitsOfVersion + ` + a.withheld + a.total_offset
+	- (SELECT coalesce(n.allocated, n.total) FROM seckill.scope_allocation AS n
+	   WHERE (n.activity_id, n.sku_id, n.activity_version) = (a.activity_id, a.sku_id, a.successor)))) END`
+
+// quotaOfVersion is the quota of the version a.
+const quotaOfVersion = `coalesce(` + keptByRoll + `, ` + unitsOfVersion + ` + ` + withheldOfVersion + `)`
+
+// versionsInOrder is the versions v of [versionColumns], with their place in the list.
+const versionsInOrder = `unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, activity_version, place)`
+
+func versionColumns(versions []reservation.VersionID) []any {
+	activities, skus, numbers := make([]string, len(versions)), make([]string, len(versions)), make([]int64, len(versions))
+	for i, v := range versions {
+		activities[i], skus[i], numbers[i] = v.ActivityID, v.SKUID, v.Version
+	}
+	return []any{activities, skus, numbers}
+}
+
+// VersionStock is what the journal and the stock view say of a version. [ledger.Version] and [stockcount.Version] explain its fields.
+type VersionStock struct {
+	Quota, Withheld, Unasked, Revision int64
+	Rolled                             bool
+
+	HasView, HasRow bool
+	Row             ledger.Row
+	Overdraft       int64
+}
+
+// Facts describes the version to the ledger, without any order.
+func (v VersionStock) Facts() ledger.Version {
+	facts := ledger.Version{Quota: v.Quota, Withheld: v.Withheld, Rolled: v.Rolled, Overdraft: v.Overdraft}
+	if v.HasRow {
+		facts.Row = &v.Row
+	}
+	return facts
+}
+
+// Stocks reads those of the versions that are registered. It counts no orders.
+func (s *Store) Stocks(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]VersionStock, error) {
+	stocks, err := readStocks(ctx, s.pool, versions)
+	return stocks, failed("read the quotas and the rows of seckill.stock_evidence", err)
+}
+
+func readStocks(ctx context.Context, db querier, versions []reservation.VersionID) (map[reservation.VersionID]VersionStock, error) {
+	if len(versions) == 0 {
+		return nil, nil
+	}
+	view, err := describeStockView(ctx, db)
+	if err != nil {
+		return nil, err
+	}
+
+	// OFFSET 0 forces one lookup for each version, and reads its journal once.
+	rows, err := db.Query(ctx, `
+		SELECT v.place, coalesce(a.kept, a.units + a.withheld), CASE WHEN a.kept IS NULL THEN a.withheld ELSE 0 END, a.taken_unasked, a.bookings,
+		       a.kept IS NOT NULL, (e.total, e.sold, e.free) IS NOT NULL, coalesce(e.total, 0), coalesce(e.sold, 0), coalesce(e.free, 0), e.overdraft
+		FROM `+versionsInOrder+` CROSS JOIN LATERAL (
+			SELECT `+keptByRoll+` AS kept, `+unitsOfVersion+` AS units, `+withheldOfVersion+` AS withheld, taken_unasked, bookings
+			FROM seckill.scope_allocation AS a
+			WHERE (a.activity_id, a.sku_id, a.activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
+		CROSS JOIN LATERAL (`+view.rowWithOverdraft()+`) AS e`, versionColumns(versions)...)
+	if err != nil {
+		return nil, err
+	}
+
+	stocks := make(map[reservation.VersionID]VersionStock, len(versions))
+	var place int
+	var total, sold, free int64
+	s := VersionStock{HasView: view.exists}
+
+	_, err = pgx.ForEachRow(rows, []any{&place, &s.Quota, &s.Withheld, &s.Unasked, &s.Revision, &s.Rolled, &s.HasRow, &total, &sold, &free, &s.Overdraft}, func() error {
+		s.Row = view.row(total, sold, free)
+		s.Unasked = min(s.Unasked, max(s.Withheld, 0))
+		stocks[versions[place-1]] = s
+		return nil
+	})
+	return stocks, err
+}
+
+// CountedStocks returns the versions with their orders, from one snapshot. It leaves out those that only a count with Redis can
+// judge: versions with orders of an unknown status, or whose SKU has active ones that name none.
+func (s *Store) CountedStocks(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]ledger.Version, error) {
+	snapshot, err := s.freeze(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer snapshot.Close()
+
+	walks := make([]stockcount.OrderWalk, len(versions))
+	for i, v := range versions {
+		walks[i] = stockcount.OrderWalk{ActivityID: v.ActivityID, SKUID: v.SKUID, Versions: []int64{v.Version}, Since: v.Version}
+	}
+	orders, err := snapshot.countActive(ctx, walks)
+	if err != nil {
+		return nil, err
+	}
+	stocks, err := readStocks(ctx, snapshot.tx, versions)
+
+	counted := map[reservation.VersionID]ledger.Version{}
+	for i, v := range versions {
+		if stock, registered := stocks[v]; registered && orders[i].Exact {
+			facts := stock.Facts()
+			facts.Number = v.Version
+			facts.Orders = ledger.Orders{Active: orders[i].Orders, Cancelled: orders[i].Cancelled}
+			counted[v] = facts
+		}
+	}
+	return counted, failed("read the quotas and the rows of seckill.stock_evidence", err)
+}
