@@ -24,7 +24,8 @@ func TestPagesSayWhatResellingWaitsFor(t *testing.T) {
 	s.exec(`UPDATE shop.stock SET sold = 3`)
 	other := s.sell(reservation.Scope{ActivityID: s.spec.ActivityID, SKUID: "88002"}, 7, 10, 1).Scopes()[0]
 
-	const heading, numbers = "Cancelled orders that still hold a unit", "your table has 197 free, and Redis offers 199"
+	const heading = "Cancelled orders that still hold a unit"
+	const numbers = "your table has 197 free, and Redis offers 199"
 	v := s.browser(readToken)
 	reads(t, v.page(s.versionPath()), heading, "fewer units free", numbers)
 	if strings.Contains(v.page(versionPath(other)), heading) {

@@ -97,7 +97,7 @@ func (k *SKUReading) isFinal(version int64) bool {
 		case s == nil || s.Stock == nil:
 			return v.Kept == nil // a roll moves the stock only once nothing is undecided
 		default:
-			ended := s.Closed() || !v.EndsAt.IsZero() && s.NowMS >= v.EndsAt.UnixMilli()
+			ended := s.Closed() || (!v.EndsAt.IsZero() && s.NowMS >= v.EndsAt.UnixMilli())
 			return !ended || s.Stock.Expiry > 0
 		}
 	})

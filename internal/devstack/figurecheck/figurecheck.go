@@ -113,7 +113,8 @@ func (c *checker) countShop(ctx context.Context) error {
 		}
 		n.addedAgain = c.AddedAgain[sku]
 		a := c.all
-		c.skus[sku], c.all = n, count{a.opened + n.opened, a.total + n.total, a.sold + n.sold, a.paid + n.paid, a.cancelled + n.cancelled, a.available + n.available, a.addedAgain + n.addedAgain}
+		c.skus[sku] = n
+		c.all = count{a.opened + n.opened, a.total + n.total, a.sold + n.sold, a.paid + n.paid, a.cancelled + n.cancelled, a.available + n.available, a.addedAgain + n.addedAgain}
 		return nil
 	})
 	if err != nil {

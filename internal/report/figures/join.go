@@ -108,7 +108,8 @@ func (s Stock) withOrigins(v Counted) Units {
 // restores the 3 after the sale's end, but they are sold.
 func (u *Units) capWithheld(held Count) (lapsed Count) {
 	withoutOrder := u.Total() - max(u.Sold, 0) - max(held, 0) - max(u.Archived, 0)
-	lapsed = max(u.Withheld-max(withoutOrder, 0), 0)
+	withoutOrder = max(withoutOrder, 0)
+	lapsed = max(u.Withheld-withoutOrder, 0)
 
 	u.Withheld -= lapsed
 	u.Withdrawn -= lapsed
@@ -144,8 +145,11 @@ func (s Stock) handOver(share *Share, v Counted, next Count) {
 	u.Left = 0
 	u.HeldForWaiting = 0
 
-	unsold := max(u.forOrders()-max(u.Sold, 0), 0)
-	if held = min(held, unsold); held == 0 || u.HeldByCancelled != Unknown {
+	sold := max(u.Sold, 0)
+	unsold := max(u.forOrders()-sold, 0)
+	held = min(held, unsold)
+
+	if held == 0 || u.HeldByCancelled != Unknown {
 		u.HeldByCancelled = held
 	}
 }

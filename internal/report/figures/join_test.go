@@ -148,7 +148,8 @@ func TestAStoredDeliveryStaysAddedBesideWithheldUnits(t *testing.T) {
 	adjust(&stock, v, transfer.Followed, 10)
 	adjust(&stock, v, transfer.Withheld, -3)
 
-	if got, want := joined(stock, v), (Units{Offered: 100, Added: 10, Withdrawn: 3, Withheld: 3, Left: 107}); got != want {
+	want := Units{Offered: 100, Added: 10, Withdrawn: 3, Withheld: 3, Left: 107}
+	if got := joined(stock, v); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }

@@ -214,7 +214,9 @@ func TestWhatTheShopSoldItselfIsNotWithdrawn(t *testing.T) {
 				got.SKUs[0].Adjustments, cmpopts.IgnoreFields(salereport.Adjustment{}, "Version", "Actor", "Last"))
 			if kind == transfer.Withheld {
 				s.adjustment(kind, 1, "restocked")
-				want.Withdrawn, want.Withheld, want.Left = 1, 1, 13
+				want.Withdrawn = 1
+				want.Withheld = 1
+				want.Left = 13
 				same(t, "after one was put back", want, s.report().Total.Units)
 			}
 		})

@@ -90,7 +90,8 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 		if share.Rolled { // the units of its cancelled orders have gone back on sale, except for those still held
 			c.Daemon.Returned = max(c.Daemon.Returned, c.Buyers.Cancelled.Minus(c.Units.HeldByCancelled))
 			s.listHandedOver(&sku, v, share)
-			neverTaken[b.Successor] = max(fresh+share.Surplus+share.PassedOn-max(c.reservations(), 0), 0)
+			taken := max(c.reservations(), 0)
+			neverTaken[b.Successor] = max(fresh+share.Surplus+share.PassedOn-taken, 0)
 		}
 		if s.isDropped(v, &c) {
 			drop(&sku, v, &c)

@@ -93,7 +93,9 @@ func aPassLeavesNothingToDo(s shop) string {
 	first := s.pass()
 	rested := s
 
-	switch s.pass(); {
+	s.pass()
+
+	switch {
 	case s != rested:
 		return "a second pass moves units"
 	case first.Withhold > 0 && first.Return+first.Restore > 0:
@@ -141,7 +143,8 @@ func whatFitsCanBeSold(s shop) string {
 	if s.current().available > max(s.shelf, 0) {
 		return "an addition that fits offers a unit that the shop lacks"
 	}
-	if s.rush(); s.inReach() > 0 {
+	s.rush()
+	if s.inReach() > 0 {
 		return "more would have fitted"
 	}
 	return ""

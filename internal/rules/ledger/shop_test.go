@@ -155,7 +155,8 @@ func (s *shop) add(units int64) {
 func (s *shop) roll() {
 	old := s.current()
 	sale := s.sale()
-	next := sale.NextQuota(max(old.available, 0), min(old.withheld, max(-old.available, 0)))
+	lacking := max(-old.available, 0)
+	next := sale.NextQuota(max(old.available, 0), min(old.withheld, lacking))
 
 	var total int64
 	if s.table == counterPerVersion {
@@ -180,7 +181,8 @@ func (s *shop) followAdvice() (added int64) {
 
 	for i := range s.last {
 		r := &s.rounds[i]
-		moved := min(toMove, max(r.total-r.sold, 0))
+		free := max(r.total-r.sold, 0)
+		moved := min(toMove, free)
 		r.total -= moved
 		s.current().total += moved
 		toMove -= moved

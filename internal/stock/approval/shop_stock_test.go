@@ -14,7 +14,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-func withReselling(c *config.Config) { c.Returns.Enabled, c.Returns.Grace = true, time.Millisecond }
+func withReselling(c *config.Config) {
+	c.Returns.Enabled = true
+	c.Returns.Grace = time.Millisecond
+}
 
 // tasksAfterAPass runs every job once, and returns the open tasks.
 func (s *shop) tasksAfterAPass(want int) []pgstore.Task {

@@ -74,7 +74,8 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 	var ids []reservation.VersionID
 	for _, r := range registered { // sorted by version
 		if id := r.Scope.VersionID(); len(ids) == 0 || ids[len(ids)-1] != id {
-			ids, versions = append(ids, id), append(versions, &version{VersionID: id, buckets: r.Buckets, ended: true})
+			ids = append(ids, id)
+			versions = append(versions, &version{VersionID: id, buckets: r.Buckets, ended: true})
 		}
 		v := versions[len(versions)-1]
 		v.ended = v.ended && s.hasEnded(r)

@@ -78,6 +78,7 @@ func TestAWithdrawalDoesNotLowerTheShopTwice(t *testing.T) {
 func (s *sale) configuredRepair() *reconcile.Report {
 	s.t.Helper()
 	o := reconcilerun.Options(s.settings, reservation.Selection{}, false)
-	o.Settle, o.Repair = 0, reconcilerun.RepairOptions(s.settings, s.keeper(), "test", 0, func(int) bool { return true })
+	o.Settle = 0
+	o.Repair = reconcilerun.RepairOptions(s.settings, s.keeper(), "test", 0, func(int) bool { return true })
 	return s.compare(o)
 }

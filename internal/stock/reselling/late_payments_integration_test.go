@@ -209,11 +209,13 @@ func TestUndecidedReservationsCoverAWaitingOrder(t *testing.T) {
 			if c.closed {
 				s.close(s.scope)
 			}
+
 			s.pay("ann")
 			s.sweep()
 			s.sql(`UPDATE seckill.order_without_unit SET noted_at = noted_at - $1::interval`, pgstore.UnitPatience)
 			s.equal("covered and uncovered orders", s.longWaits(), []int{1, 0})
 			s.wantQuiet(s.routineRepair())
+
 			c.uncover(s)
 			s.equal("covered and uncovered orders", s.longWaits(), []int{0, 1})
 			s.equal("the verdict", s.routineRepair().Verdict, reconcile.VerdictDrift)

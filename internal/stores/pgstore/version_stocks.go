@@ -35,9 +35,14 @@ const quotaOfVersion = `coalesce(` + keptByRoll + `, ` + unitsOfVersion + ` + ` 
 const versionsInOrder = `unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, activity_version, place)`
 
 func versionColumns(versions []reservation.VersionID) []any {
-	activities, skus, numbers := make([]string, len(versions)), make([]string, len(versions)), make([]int64, len(versions))
+	activities := make([]string, len(versions))
+	skus := make([]string, len(versions))
+	numbers := make([]int64, len(versions))
+
 	for i, v := range versions {
-		activities[i], skus[i], numbers[i] = v.ActivityID, v.SKUID, v.Version
+		activities[i] = v.ActivityID
+		skus[i] = v.SKUID
+		numbers[i] = v.Version
 	}
 	return []any{activities, skus, numbers}
 }
@@ -96,7 +101,8 @@ func readStocks(ctx context.Context, db querier, versions []reservation.VersionI
 
 	_, err = pgx.ForEachRow(rows, []any{&place, &s.Quota, &s.Withheld, &s.Unasked, &s.Revision, &s.Rolled, &s.HasRow, &total, &sold, &free, &s.Overdraft}, func() error {
 		s.Row = view.row(total, sold, free)
-		s.Unasked = min(s.Unasked, max(s.Withheld, 0))
+		offSale := max(s.Withheld, 0)
+		s.Unasked = min(s.Unasked, offSale)
 		stocks[versions[place-1]] = s
 		return nil
 	})

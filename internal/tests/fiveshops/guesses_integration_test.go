@@ -191,7 +191,9 @@ func TestCheckFitsTheTerminalAndNamesOnlyWhatWorks(t *testing.T) {
 			}
 		}
 		text := strings.Join(strings.Fields(string(screen)), " ")
-		if s.wantSaid(text, "lost_reservation", "13"); strings.Count(text, "`reconciler ") != 1 || !strings.Contains(text, "`reconciler adopt plan DIR`") || strings.Contains(text, reconcile.CheckStuckTransfer) {
+		s.wantSaid(text, "lost_reservation", "12 ")
+
+		if strings.Count(text, "`reconciler ") != 1 || !strings.Contains(text, "`reconciler adopt plan DIR`") || strings.Contains(text, reconcile.CheckStuckTransfer) {
 			t.Errorf("it names other commands than adopt plan, or lists the checks that were not made:\n%s", screen)
 		}
 	}

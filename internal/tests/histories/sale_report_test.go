@@ -110,9 +110,11 @@ func (w *world) ownSaleReport() (total unitCount, buyers buyerCount) {
 
 			units.left = 0
 			units.waiting = 0
-			units.cancelled = min(units.cancelled, max(stayed, 0))
+			kept := max(stayed, 0)
+			units.cancelled = min(units.cancelled, kept)
 			heldInRolled += units.cancelled
-			withheld = min(withheld, max(stayed-units.cancelled, 0))
+			unheld := max(stayed-units.cancelled, 0)
+			withheld = min(withheld, unheld)
 		}
 
 		total.toSell -= withheld

@@ -250,7 +250,8 @@ func isUnrestocked(o shopOrder) bool { return o.unrestocked }
 // hasRoom is the stock rule, for one writer, who knows the returns that it has decided. TestTheStockRule has two.
 func (m returnRules) hasRoom(w *shop, i int) bool {
 	orders := w.postgres.count(isActive)
-	target := max(m.stock-max(w.postgres.sold, orders), 0)
+	counted := max(w.postgres.sold, orders)
+	target := max(m.stock-counted, 0)
 	room := target - (m.stock - orders)
 
 	for k, o := range w.postgres.orders {

@@ -141,7 +141,8 @@ func (m roundRules) advised(w *twoRounds) int8 {
 	}
 	if m.view == rowPerVersion {
 		surplus := max(m.free(w)-(w.next.quota-w.next.active), 0)
-		units = min(units, max(w.old.total-w.old.sold, 0)+surplus)
+		inOldRow := max(w.old.total-w.old.sold, 0)
+		units = min(units, inOldRow+surplus)
 	}
 	return max(units, 0) * oneIf(w.rolled)
 }

@@ -69,7 +69,10 @@ type stockRules struct {
 	countsMarks, ignoresQuota, neverRestores, restoresFirst bool
 }
 
-const stockQuota, stockBuyers = 2, 3
+const (
+	stockQuota  = 2
+	stockBuyers = 3
+)
 
 type buyerSet [stockBuyers]bool
 

@@ -16,7 +16,8 @@ import (
 // Buyers are out from a roll's first change of Redis until its end.
 func TestARollKeepsBuyersOutForFewRoundTrips(t *testing.T) {
 	s := newShop(t)
-	const skus, most = 200, 3 * 200 // The reconciliation before the close takes most of them.
+	const skus = 200
+	const maxTrips = 3 * skus // The reconciliation before the close takes most of them.
 	s.reserve(s.create(skus, 1), "sold", 2, ordered...)
 	tripsBefore := sync.OnceValue(s.trips.Load)
 	s.writing.AddHook(beforePipeline{call: func() { tripsBefore() }})
@@ -28,8 +29,8 @@ func TestARollKeepsBuyersOutForFewRoundTrips(t *testing.T) {
 		}
 	}
 	trips := s.trips.Load() - tripsBefore()
-	if t.Logf("%d round trips for %d SKUs", trips, len(rolled)); len(rolled) != skus || trips == 0 || trips > most {
-		t.Errorf("want at most %d for %d", most, skus)
+	if t.Logf("%d round trips for %d SKUs", trips, len(rolled)); len(rolled) != skus || trips == 0 || trips > maxTrips {
+		t.Errorf("want at most %d for %d", maxTrips, skus)
 	}
 }
 
