@@ -29,7 +29,9 @@ func TestARollKeepsBuyersOutForFewRoundTrips(t *testing.T) {
 		}
 	}
 	trips := s.trips.Load() - tripsBefore()
-	if t.Logf("%d round trips for %d SKUs", trips, len(rolled)); len(rolled) != skus || trips == 0 || trips > maxTrips {
+	t.Logf("%d round trips for %d SKUs", trips, len(rolled))
+
+	if len(rolled) != skus || trips == 0 || trips > maxTrips {
 		t.Errorf("want at most %d for %d", maxTrips, skus)
 	}
 }
