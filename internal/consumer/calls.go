@@ -59,7 +59,7 @@ func (s *scheduler) startRepeat(k *sku, deliveriesWait bool) bool {
 
 	c.hadPatience = c.hadPatience || kind == patientRepeat
 	s.copies.begin(c)
-	s.startCall(call{sku: k, kind: kind, body: c.body, overran: c.overran, failsItself: c.failsItself}, func(err error) { s.finishRepeat(c, kind, err) })
+	s.startCall(call{sku: k, kind: kind, body: c.body, overran: c.overran, failsItself: time.Since(c.ownErrorAt) < ownErrorMemory}, func(err error) { s.finishRepeat(c, kind, err) })
 
 	return true
 }
@@ -88,7 +88,9 @@ func (s *scheduler) finishRepeat(c *messageCopy, kind callKind, err error) {
 		s.status.reportFailure(c.body, err)
 	}
 
-	c.failsItself = c.failsItself || (kind == patientRepeat && err != nil && !timedOut(err))
+	if kind == patientRepeat && err != nil && !timedOut(err) {
+		c.ownErrorAt = time.Now()
+	}
 
 	// Such a call has waited for a deferred constraint, and has held the stock row meanwhile.
 	if kind == patientRepeat && hasState(err, lockTimeoutState) {

@@ -36,8 +36,8 @@ type messageCopy struct {
 	timedOut bool          // in its last call
 	overran  time.Duration // how long that took, if it was undone for that
 
-	hadPatience bool // a patient repeat has begun
-	failsItself bool // one has ended with an error that no lock explains
+	hadPatience bool      // a patient repeat has begun
+	ownErrorAt  time.Time // when one last ended with an error that no lock explains
 
 	pause            time.Duration
 	dueAt, expiresAt time.Time

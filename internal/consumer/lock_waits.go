@@ -19,6 +19,9 @@ const (
 	// A slow call raises the lock wait for slowMemory times its duration, so finding out again costs a twentieth.
 	slowMemory    = 20
 	minSlowMemory = 30 * time.Second
+
+	// ownErrorMemory is how long a slow error counts as the function's own. Afterwards it may be a reworded timeout again.
+	ownErrorMemory = 3 * time.Minute
 )
 
 // overrunError undoes a call that has outlasted its lock wait, because the shop's function may have caught the timeout.

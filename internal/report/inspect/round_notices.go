@@ -72,6 +72,10 @@ func (k *skuRounds) advise(leftover ledger.Leftover, reference bool) texts.Text 
 	command := texts.VersionFlags(k.current)
 	steps := k.oldRowChanges(leftover.InOldRows)
 
+	if leftover.InOldRows > 0 && current.Added > current.Advised {
+		advice = append(advice, texts.Say("rounds.cancelled_if_not_added"))
+	}
+
 	switch {
 	case reference && leftover.Units > leftover.InOldRows: // the command raises shop.stock unchecked
 		advice = append(advice, texts.Say("rounds.cancelled_if_goods"))
@@ -95,6 +99,7 @@ func (k *skuRounds) advise(leftover ledger.Leftover, reference bool) texts.Text 
 func (k *skuRounds) oldRowChanges(units int64) (steps []texts.Text) {
 	current := k.rounds.Current()
 	current.Added = 0
+	current.Advised = 0
 
 	for _, old := range k.rounds.Replaced() {
 		inRow := ledger.Rounds{old, current}.CancelledOffSale().InOldRows

@@ -157,6 +157,9 @@ func (k *Keeper) FollowAtOnce(ctx context.Context, v reservation.VersionID) (Pla
 // withheld before a roll, so they need no approval.
 func (k *Keeper) WithholdAgain(ctx context.Context, v reservation.VersionID, units int64) error {
 	p, err := k.Plan(ctx, v)
+	if errors.Is(err, stockcount.ErrNoRow) { // nothing says what the shop lacks, and a task asks for the row
+		return nil
+	}
 	if err != nil {
 		return err
 	}

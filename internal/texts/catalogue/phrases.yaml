@@ -1068,6 +1068,9 @@ rounds.create_row:
 rounds.cancelled_if_goods:
   en: Add them only if you still have these goods.
   zh: 只有确实还有货时才可追加。
+rounds.cancelled_if_not_added:
+  en: If an earlier addition was for these units, only lower the old total.
+  zh: 如果之前的某次追加就是这些库存，则只需调低旧版本的总量。
 rounds.add:
   en: run `reconciler scope supply {flags} --add {units} --reason "earlier-round-{serial}"`.
   zh: 运行 `reconciler scope supply {flags} --add {units} --reason "earlier-round-{serial}"`。
