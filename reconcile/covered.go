@@ -130,7 +130,6 @@ func (c reconciliation) excuseLatePayments(note string, covered func(Scope) bool
 			c.report.Findings[i].excuse(note)
 		}
 	}
-
 }
 
 func (f *Finding) excuse(note string) {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
-
 )
 
 const (
@@ -56,7 +55,9 @@ func (s *stockShop) roll(statement string) {
 	s.open()
 }
 
-func (s *stockShop) rollCommand() string { return fmt.Sprint("scope roll $ACTIVITY --version ", s.version+1) }
+func (s *stockShop) rollCommand() string {
+	return fmt.Sprint("scope roll $ACTIVITY --version ", s.version+1)
+}
 
 // open expects one command to open the next version.
 func (s *stockShop) open() {

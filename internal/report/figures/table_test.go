@@ -78,12 +78,13 @@ func (m *modelSKU) cancelOldest(resell bool) bool {
 		}
 		m.orders[i].Active, m.orders[i].Cancelled = m.orders[i].Active-1, m.orders[i].Cancelled+1
 		m.sold, m.cancelled = m.sold-1, m.cancelled+1
-		if resell && i < len(m.orders)-1 {
+		switch {
+		case resell && i < len(m.orders)-1:
 			m.supply(transfer.Carried, int64(i+1))
-		} else if resell {
+		case resell:
 			m.snapshots[i].Available, m.snapshots[i].Reserved = m.snapshots[i].Available+1, m.snapshots[i].Reserved-1
 			m.available++
-		} else {
+		default:
 			m.held[i]++
 		}
 		return true

@@ -108,9 +108,9 @@ func (f *facts) addQuotaNotices(h *StatusSummary) {
 	}
 
 	h.Withheld = f.withheld
-	h.addNotices(withheld)
-	h.addNotices(withoutRoom)
-	h.addNotices(f.paymentsBeyondQuota())
+	addNotices(h, withheld)
+	addNotices(h, withoutRoom)
+	addNotices(h, f.paymentsBeyondQuota())
 }
 
 // lacksRoom reports whether cancelled orders wait only for the shop's stock, which needs no operator.
@@ -119,7 +119,7 @@ func lacksRoom(b pgstore.BlockedReselling) bool {
 }
 
 // addNotices adds those of one kind.
-func (h *StatusSummary) addNotices(notices []texts.Text) {
+func addNotices(h *StatusSummary, notices []texts.Text) {
 	h.AllNotices = append(h.AllNotices, notices...)
 	h.Notices = append(h.Notices, notices[:min(len(notices), maxNotices)]...)
 

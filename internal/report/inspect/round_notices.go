@@ -40,8 +40,8 @@ func (f *facts) addRoundNotices(h *StatusSummary) {
 	}
 
 	h.LeftoversErr = f.Replaced.Err
-	h.addNotices(cancellations)
-	h.addNotices(payments)
+	addNotices(h, cancellations)
+	addNotices(h, payments)
 
 	if offSale > 0 && len(h.Todo) == 0 {
 		h.Next.Short = sentence(unitsOffSale(offSale, anyLost))

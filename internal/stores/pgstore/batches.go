@@ -15,13 +15,6 @@ type batchQuerier interface {
 	runBySKU(ctx context.Context, reads *pgx.Batch) error
 }
 
-// batchTx makes a transaction a [batchQuerier].
-type batchTx struct{ pgx.Tx }
-
-func (tx batchTx) runBatch(ctx context.Context, batch *pgx.Batch) error {
-	return tx.SendBatch(ctx, batch).Close()
-}
-
 // subjectsPerBatch bounds a batch that reads the shop's views, whose replies must all come within [replyLimit].
 // It is small because a transaction cannot try again after that limit.
 const subjectsPerBatch = 10

@@ -95,11 +95,6 @@ func (y *yieldingTx) runBySKU(ctx context.Context, reads *pgx.Batch) error {
 	return y.others.joins.run(ctx, y, reads)
 }
 
-// runBySKU keeps the planner's choice, because buyers may be waiting for this transaction's round trips.
-func (tx batchTx) runBySKU(ctx context.Context, reads *pgx.Batch) error {
-	return tx.runBatch(ctx, reads)
-}
-
 func (f *frozenOrders) runBySKU(ctx context.Context, reads *pgx.Batch) error {
 	if f.shop != nil { // The view may not exist yet.
 		return f.tx.runBatch(ctx, reads)

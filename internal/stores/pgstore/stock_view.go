@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
 	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 )

@@ -381,7 +381,6 @@ func (c *campaign) addLeftovers() {
 	outcome := c.offerLeftovers(step{"offer"})
 	c.notef("offer: %s", outcome)
 	c.expectf(!failed(outcome), "step: a command fails in a healthy shop: %s", outcome)
-
 }
 
 func (c *campaign) judgeAtRest() {

@@ -106,7 +106,11 @@ func (s *storedSale) free() int64 {
 func (s *storedSale) reportedSold() int64 {
 	s.t.Helper()
 	var report struct {
-		Total struct{ Units struct{ Sold int64 } }
+		Total struct {
+			Units struct {
+				Sold int64 `json:"sold"`
+			} `json:"units"`
+		} `json:"total"`
 	}
 
 	out, _ := s.command(s.shop.program, "report sale -o json --activity "+s.name).Output() // a sale with a task exits with 2

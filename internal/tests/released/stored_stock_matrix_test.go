@@ -257,5 +257,4 @@ func (s *storedShop) expectQuotas() {
 		sale.awaitOffer(sale.quota - sale.activeOrders())
 	}
 	s.expectNoNewTasks()
-
 }
