@@ -39,6 +39,9 @@ GRANT EXECUTE ON ROUTINE seckill.place_order_within(jsonb,text,integer) TO secki
 GRANT EXECUTE ON ROUTINE seckill.placeholders() TO PUBLIC;
 GRANT EXECUTE ON ROUTINE seckill.plan_claims(timestamp with time zone,text,integer) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.purge_claims(timestamp with time zone,text,integer) TO seckill_daemon, seckill_operator;
+GRANT EXECUTE ON ROUTINE seckill.purge_quota_counts() TO seckill_daemon, seckill_operator;
+GRANT EXECUTE ON ROUTINE seckill.quota_of(seckill.scope_allocation) TO PUBLIC;
+GRANT EXECUTE ON ROUTINE seckill.quota_room(text,text,bigint) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.reference_stock_counts() TO PUBLIC, seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.refresh_order_table(regclass) TO seckill_installer;
 GRANT EXECUTE ON ROUTINE seckill.refuse(text) TO PUBLIC;

@@ -10,26 +10,13 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// unitsOfVersion is what the buckets of the version a were given.
-const unitsOfVersion = `(coalesce(a.allocated, a.total) + (SELECT sum(b.added - b.withdrawn)::bigint FROM seckill.scope AS b
-	WHERE (b.activity_id, b.sku_id, b.activity_version) = (a.activity_id, a.sku_id, a.activity_version)))`
-
-// withheldOfVersion is the units that the version a keeps off sale. Stored rows of the kind followed count from the highest
-// sum that they ever reached, since an operator has put all up to there on sale.
-const withheldOfVersion = `(
-	SELECT (greatest(max(so_far) FILTER (WHERE kind = 'followed'), 0) - coalesce(sum(amount), 0))::bigint
-	FROM (SELECT kind, amount, sum(amount) OVER (PARTITION BY kind ORDER BY created_at) AS so_far FROM seckill.stock_supply
-	      WHERE a.allocated IS NOT NULL AND (activity_id, sku_id, activity_version) = (a.activity_id, a.sku_id, a.activity_version)
-	      AND kind IN ('withheld', 'followed')) AS journal)`
-
-// keptByRoll is the units that stay with the version a, or NULL if it was not rolled. A roll before 0.12.0 may not have stored
-// them. They are then the total that it expected in the shop's row, less the successor's units.
-const keptByRoll = `CASE WHEN a.moved_at IS NOT NULL THEN coalesce(a.kept, greatest(0, ` + unitsOfVersion + ` + a.withheld + a.total_offset
-	- (SELECT coalesce(n.allocated, n.total) FROM seckill.scope_allocation AS n
-	   WHERE (n.activity_id, n.sku_id, n.activity_version) = (a.activity_id, a.sku_id, a.successor)))) END`
-
-// quotaOfVersion is the quota of the version a.
-const quotaOfVersion = `coalesce(` + keptByRoll + `, ` + unitsOfVersion + ` + ` + withheldOfVersion + `)`
+// The figures of the version a. The SQL function explains them.
+const (
+	quotaOfVersion    = `(SELECT quota FROM seckill.quota_of(a))`
+	unitsOfVersion    = `(SELECT units FROM seckill.quota_of(a))`
+	withheldOfVersion = `(SELECT withheld FROM seckill.quota_of(a))`
+	keptByRoll        = `(SELECT kept FROM seckill.quota_of(a))`
+)
 
 // versionsInOrder is the versions v of [versionColumns], with their place in the list.
 const versionsInOrder = `unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, activity_version, place)`

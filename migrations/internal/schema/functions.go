@@ -15,6 +15,7 @@ var subjects = []struct {
 	names *regexp.Regexp
 }{
 	{"Purging old claims", regexp.MustCompile(`purge|^plan_claims`)},
+	{"The quota", regexp.MustCompile(`quota`)},
 	{"Placing an order", regexp.MustCompile(`^place_order|^refuse$|^message_claim|^order_exists`)},
 	{"The order trigger", regexp.MustCompile(`^order_fence|^fence_triggers|order_columns|^claim_order|^column_texts|^number_or_null|renumber|order_numbers|replicat`)},
 	{"The fence", regexp.MustCompile(`^fence_reservations|^fence_missing|^stored_order`)},
