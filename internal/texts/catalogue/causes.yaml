@@ -31,6 +31,9 @@ release_pending:
 rejected:
   en: the consumer rejected the order
   zh: 消费者已拒绝下单
+sale_is_full:
+  en: the sale already had as many active orders as its quota
+  zh: 活动的有效订单数已达配额
 fenced:
   en: it is fenced, so no order can be created
   zh: 已设禁单标记，不会再成单

@@ -1662,6 +1662,10 @@ timeline.released:
   en: 'released {n} units: {why}'
   one: 'released {n} unit: {why}'
   zh: 释放了 {n} 件库存：{why}
+timeline.rejected_full:
+  en: '{n} buyers were refused because the sale was already full'
+  one: '{n} buyer was refused because the sale was already full'
+  zh: 活动名额已满，{n} 位买家被拒单
 timeline.rejected:
   en: the shop refused {n} buyers
   one: the shop refused {n} buyer
@@ -1966,6 +1970,9 @@ reason.rolled_back:
 reason.rejected:
   en: the shop refused the purchase
   zh: 商城拒绝下单
+reason.sale_is_full:
+  en: the sale was already full
+  zh: 活动名额已满
 reason.other:
   en: another reason
   zh: 其他原因
