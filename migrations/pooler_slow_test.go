@@ -126,7 +126,7 @@ func TestSlowTheDocumentedOwnershipRepairAllowsAnUpgrade(t *testing.T) {
 		t.Fatalf("before the repair: %v, want permission denied", err)
 	}
 
-	page, err := os.ReadFile("../docs/adopt/upgrading-older.md")
+	page, err := os.ReadFile("../CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)
 	}
