@@ -34,4 +34,13 @@
 // runs one script that checks its reason again. Releases are finished before
 // reservations are restored, so that there are units to take. Afterwards
 // everything is read again, and the report shows that state.
+//
+// A scheduled run divides its time and its repairs equally among the SKUs with
+// drift. Only a deep run fills in the order numbers that Redis lacks, with what the
+// other repairs leave of its limit.
+//
+// # Incomplete runs
+//
+// A run is also incomplete if a replica responds instead of a master, an order's
+// version is unknown, or one check suspects over 10,000 differences in a scope.
 package reconcile

@@ -11,6 +11,9 @@ import (
 //
 // A proxy hides retries, so an unanswered message may only have failed. If the group has since answered a later
 // reservation of the SKU, that is unlikely enough for one copy.
+//
+// That answer is sought among the newest claims of all sales, so a busy SKU can hide that of a quiet one. The resend never
+// supports a release, a halt or an alarm.
 func (r *round) passed(ctx context.Context, in reservation.Input, b buyer) []reservation.Input {
 	if b.cause != delivered || r.onlyMeasures(in.Member.Scope) {
 		return nil

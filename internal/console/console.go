@@ -2,6 +2,18 @@
 //
 // Pages are rendered on the server and work without scripts. Pages, API and commands change things through the same
 // functions, so they leave the same audit trail. Ids and messages come from other programs: templates escape them.
+//
+// # The age of figures
+//
+// Counting orders is costly, so a page may reuse a count. It then says how old that is, and adds what Redis has sold since.
+//
+//   - The overview counts a few small activities itself, and takes the rest from the last reconciliation. With over 200
+//     buckets, long-ended sales can be ten minutes old. A rolled version that Redis has lost comes from its stored report.
+//   - An activity's page reuses a large or slow count for 30 seconds. One that outlasts [Options].Patience appears at a later
+//     refresh. The page leaves out the versions past their retention.
+//   - The overview's chart shows a unit once its order is marked in Redis, so a daemon's downtime appears as one jump.
+//   - The charts of undecided reservations and waits show each minute's peak. That of the undecided is taken at the check
+//     at which the whole shop had most, also on a version's page.
 package console
 
 import (

@@ -1,5 +1,10 @@
 // Package daemon wires the jobs to the stores and runs them under the lease. [Daemon.Run] runs them on
 // their schedules, and [Daemon.Once] makes one pass of each worker.
+//
+// Some jobs also run detectors, which open and resolve tasks. A detector's failure stops nothing else, but metrics and
+// the log count its pass as failed, `job list` and `doctor` show its error, and `status` warns. If a detector of harms or
+// first-look keeps failing during a sale, the daemon notifies. A job that skips lost or corrupt buckets ends as partial,
+// which makes `run --once` exit with 3.
 package daemon
 
 import (

@@ -3,6 +3,19 @@
 //
 // Each version is counted by itself, and a SKU is the sum of its versions. A version is read from Redis and PostgreSQL
 // while Redis holds it, and afterwards from what [Reader.StoreDue] has stored. Until that is final, its orders are read afresh.
+//
+// # Missing records
+//
+//   - A reservation without an order is not counted if Redis has lost every trace of it. If other lost reservations were
+//     restored from their orders, the report warns of the loss (reservations_restored).
+//   - A version that Redis lost before its report was stored, as can happen within 30 seconds of a roll, has unknown totals
+//     of rejections and releases. They are listed by reason if their claims name the version.
+//   - After a rebuild, a report that was stored after the sale keeps the figures that only Redis knew. Otherwise the units
+//     put back, the resends and the requests turned away are unknown.
+//   - Without a claim's own time, a wait ends at the view's created_at if [figures.OrderClock] believes that. It can miss a
+//     local time if all claims were backfilled or purged and the sale outlasted the zone's offset. Stored waits stay as they are.
+//
+// A command that decides many reservations or tasks counts once in the formats for people, and once for each in JSON and CSV.
 package salereport
 
 import (

@@ -2,6 +2,14 @@
 //
 // Events are derived from the registry, the audit trail, claims, tasks, incidents and order times. Nothing is stored or
 // estimated, so an event disappears with its records.
+//
+//   - Rejections appear up to 15 minutes late if the consumer calls reject_reservation without its scope.
+//   - A halt shows the highest number of buyers that it kept waiting.
+//   - An incident counts buyers once they have waited 30 seconds, or at once if their consumer group has no members. A
+//     recurrence within a minute extends it, as does any beyond twelve a day. It is lost if the leader restarts while
+//     PostgreSQL is down.
+//   - A returned unit counts once, even if its return is repeated. The return is recorded first, so after a crash it can
+//     count although the order was paid and the unit never went back on sale.
 package timeline
 
 import (

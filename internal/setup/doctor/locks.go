@@ -45,6 +45,13 @@ func isVictim(pid int32, root servicehealth.WaitRoot) bool {
 var maxSuspects = map[State]int{Warning: 5, OK: 1}
 
 // waits names the roots of lasting waits. Roots that share a cause outside themselves get one row.
+//
+// A wait lasts from three seconds on. While buyers wait, an open transaction that has written or locked rows of the order
+// or stock tables matters even if no session waits, because the orders may have timed out. Any other wait is a warning
+// only if it began after a buyer's, so a shop's leader election causes none.
+//
+// Any login sees which session blocks, but only its own user and pg_read_all_stats see what it does. The remedy may
+// therefore be a query for an administrator.
 func (r *rows) waits(check string, locks servicehealth.Locks, buyerWait time.Duration) {
 	suspects := &rows{area: r.area}
 	named := map[servicehealth.WaitCause]bool{}
