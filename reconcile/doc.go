@@ -26,7 +26,8 @@
 // members again, Redis and PostgreSQL. A reservation in motion has moved on by
 // then: its statuses only go forward, so the same contradiction does not come
 // back. A run without repairs does not wait if its only suspects are cancelled
-// orders that hold a unit.
+// orders that hold a unit. It reports status_behind only a minute after the daemon
+// should have updated the reservation.
 //
 // # Repairs
 //
