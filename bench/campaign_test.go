@@ -37,5 +37,5 @@ func (s *realShop) measureCampaign() {
 		s.add(result{work: work + ": round trips per SKU", value: trips / skus, want: bound{atMost: mostTrips}})
 	}
 	measure("Sale report of 200 SKUs", 6, 7.8, "report", "sale")
-	measure("First step of a roll of 200 SKUs", 7, 12.6, "scope", "roll", "--buckets", "2")
+	measure("Roll of 200 SKUs", 7, 12.6, "scope", "roll", "--buckets", "2")
 }

@@ -90,7 +90,7 @@ func figure(v float64, unit string) string {
 
 const pageText = `# Daemon benchmarks
 
-This page has every result, bound and missed target. [Performance](../docs/reference/performance.md) has the key figures.
+This page has every result, bound and missed target. [Performance](../docs/reference/performance.md) has the sizing.
 "Under load" means 1,000 purchases per second.
 
 ## Method
@@ -119,6 +119,7 @@ The job queues River and asynq run one job per reservation on 100 workers. They 
 They use the same proxy and load, but an empty shop, and run in the proxy's process. Only the daemon's time includes a wait for the next pass.
 asynq and the loop run about 15 minutes before the others, and a virtual machine's speed can change in that time.
 During releases, the cores are divided as in the comparison with River, and River takes turns with the daemon.
+"At 1/10 scale" is a separate trial in the medium shop, which shows what grows with the size.
 
 %s
 

@@ -117,7 +117,7 @@ var (
 // whatever `scope create` and `scope roll` have opened, and follows a roll within a second. It is safe for concurrent
 // use, and need not be started or closed.
 //
-// Imported sales, and those created before release 0.7.0, have no bucket count in Redis. List them in a [Catalog].
+// A sale without a bucket count in Redis, such as an imported one, must be listed in a [Catalog] instead.
 type RedisCatalog struct {
 	lanes      *readLanes
 	activities map[string]Activity

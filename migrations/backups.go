@@ -32,7 +32,7 @@ const claimReadersSQL = `claim_readers AS (
 	  AND coalesce(r.rolname, '') NOT IN ('seckill_daemon', 'seckill_operator'))`
 
 // backupRoles returns the roles that were granted all tables of schema seckill. The key of the
-// user hashes does not count, because release 0.2.0 took it from them.
+// user hashes does not count, because an installation may have revoked it from them.
 func backupRoles(ctx context.Context, db *sql.DB) ([]string, error) {
 	roles, err := texts(ctx, db, `WITH `+dumpedSQL+`, `+claimReadersSQL+`
 		SELECT array_agg(DISTINCT r.name::text) FROM claim_readers AS r

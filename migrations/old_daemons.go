@@ -140,7 +140,7 @@ func daemonsBefore(ctx context.Context, db *sql.DB, oldest string) (running []st
 
 // predates011SQL tells whether the session $1 began before the last step of 0.11.0, without which that release does not
 // start, or leads and stores readings of consumer groups without their time, which 0.11.0 never does. Only a privileged
-// login sees when a standby's session began.
+// login sees when a standby's session began. The step's time is read in the time zone of the migrating session.
 const predates011SQL = `
 	SELECT (coalesce(a.backend_start, l.acquired_at) < (SELECT max(tstamp) FROM seckill.schema_version WHERE version_id = 720)
 	        OR EXISTS (SELECT FROM seckill.observation WHERE subject = 'waits' AND seen_at > l.acquired_at

@@ -440,7 +440,7 @@ groups:
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillGatewayBusy.md
       # A sale may end between two scrapes, so the next two fire at once: when most fail, and more than 10.
       - alert: SeckillGatewayRejectsCalls
-        # The three counters have different labels, so `or` keeps them all. Release 0.8.0 lacks the last one.
+        # The three counters have different labels, so `or` keeps them all.
         expr: |-
           sum by (instance, cluster, namespace, job, env, environment, installation) (
             increase(seckill_gateway_http_responses_total{route=~"reserve|lookup",status!="200"}[3m])

@@ -60,7 +60,7 @@ func TestConfigFileIsDefault(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, f := range fields {
-		if _, named := l.origins[f.path]; named == (f.service() != "") { // older daemons would reject the gateway's
+		if _, named := l.origins[f.path]; named == (f.service() != "") { // a service's settings have their own file
 			t.Errorf("config.yaml names %s: %t", f.path, named)
 		}
 	}

@@ -15,7 +15,7 @@ const (
 	EnvFile = "env"
 	// ConfigFile is the same as a config.yaml.
 	ConfigFile = "config.yaml"
-	// GatewayFile has the gateway service's own settings, which older daemons would reject in [EnvFile].
+	// GatewayFile has the gateway service's own settings.
 	GatewayFile = "gateway.yaml"
 	// ConsumerFile has the built-in consumer's own settings.
 	ConsumerFile = "consumer.yaml"

@@ -46,7 +46,7 @@ type progress struct {
 	seekUntil int64 // with stepPoll: the Unix time until which it seeks its order; 0: it does not
 }
 
-// The names of those two states in `resume`. A gateway of 0.10.0 takes them for a retry.
+// The names of those two states in `resume`.
 const (
 	resumeLost = "lost"
 	resumeSeek = "seek-" // followed by seekUntil

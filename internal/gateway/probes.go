@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-// strictParameter in the query of [pathReady] selects the check for rollouts. Older releases ignore it.
+// strictParameter in the query of [pathReady] selects the check for rollouts.
 const strictParameter = "strict"
 
 // isProbe reports whether a request is a health check. HAProxy asks with OPTIONS by default.

@@ -53,7 +53,7 @@ func (f Facts) withoutOrder(wanted map[reservation.VersionID]bool, audited []rec
 }
 
 // standIns picks the audited releases that the claims do not show: a purge has deleted their claims, or the shop has
-// rejected them without naming the sale. Otherwise claims count, since older releases write them too and a crash cannot lose them.
+// rejected them without naming the sale. Otherwise claims count, since a crash cannot lose them.
 func (f Facts) standIns(releases, claims []record) (picked []record) {
 	oldestClaim, claimed := f.Now, map[reservation.VersionID]int64{}
 	for _, r := range claims {

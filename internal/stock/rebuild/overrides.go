@@ -59,7 +59,7 @@ func (r *run) applyOverrides(ctx context.Context) error {
 	return nil
 }
 
-// discardKeys deletes the lost buckets' surviving keys. If SCAN is forbidden, as for the Redis user of release 0.1.0,
+// discardKeys deletes the lost buckets' surviving keys. If SCAN is forbidden,
 // it derives their names from the orders and transfers in PostgreSQL.
 func (r *run) discardKeys(ctx context.Context) error {
 	if err := r.redis.DiscardKeys(ctx, r.plan.lost()); !errors.Is(err, redisstore.ErrNoScan) {

@@ -13,8 +13,7 @@ import (
 )
 
 // A rebuild creates incomplete buckets, whose meta lacks ends_at_ms. reserve.lua answers SYSTEM_BUSY for those, whereas
-// it would store a paused bucket's refusal permanently. Releases up to 0.6.0 ignore such a bucket's times, but would
-// copy a missing starts_at_ms into the registry.
+// it would store a paused bucket's refusal permanently.
 
 // Complete lets rebuilt buckets answer buyers, unless only their rebuild keeps them paused. A [*StateError] asks the
 // shop to restore current_version first.

@@ -16,7 +16,7 @@ type Recurrence struct {
 	SuggestedPercent int // for fencer.max_release.percent
 }
 
-// recurrenceFormat is stored as the task's detail, which older programs display. It must not change.
+// recurrenceFormat is stored as the task's detail, so it must not change.
 const recurrenceFormat = "%d%% of the buyers are unanswered; suggested fencer.max_release.percent: %d"
 
 // Detail encodes it for a task's report.

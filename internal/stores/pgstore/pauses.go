@@ -74,7 +74,7 @@ func (s Registry) PauseScopes(ctx context.Context, scopes []reservation.Scope, o
 	})
 }
 
-// Pauses reads the standing pauses of the scopes. They come from the audit trail, which older releases write too.
+// Pauses reads the standing pauses of the scopes. They come from the audit trail.
 func (s Registry) Pauses(ctx context.Context, scopes []RegisteredScope) (map[reservation.Scope]Pauses, error) {
 	paused := slices.DeleteFunc(slices.Clone(scopes), func(r RegisteredScope) bool { return r.State != reservation.ScopePaused })
 	if len(paused) == 0 {

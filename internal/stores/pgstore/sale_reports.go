@@ -147,7 +147,7 @@ func (s SaleReports) Due(ctx context.Context, lead time.Duration) ([]DueSaleRepo
 		ORDER BY last OR ended DESC, CASE WHEN last OR ended THEN retention_until ELSE next_look END, 1, 2, 3`, lead)
 }
 
-// outdated is the looked_at of a sale report that is due at once. Earlier releases take it for no check at all.
+// outdated is the looked_at of a sale report that is due at once.
 const outdated = `'-infinity'`
 
 // NoteOutdated makes those stored sale reports due whose orders differ from the counts, if their version ended at

@@ -26,7 +26,7 @@ func (s *Store) identityKey(server string) string {
 // the releases on all others. Saving and reading each need a majority of them, so a reader meets the last save.
 var copyTags = []string{"736", "706", "716", "756", "820"}
 
-// identityKeys lists the key, which is all that earlier releases know, and in a cluster its copies.
+// identityKeys lists the key, and in a cluster its copies.
 func (s *Store) identityKeys(server string) []string {
 	keys := []string{s.identityKey(server)}
 	if _, cluster := s.reading.(*redis.ClusterClient); cluster {

@@ -87,6 +87,9 @@ func cpuMeter(pids ...int) func() float64 {
 // warmUpRounds keep most of the broker's just-in-time compilation out of its CPU time.
 const warmUpRounds = 4
 
+// TestBenchServiceSavings uses the load of http-cost, with no first attempt marked. It bounds Redis's CPU time per sold-out
+// answer, and that of the service, Redis and the brokers per purchase. Each side has its own Redis, and the brokers' time
+// includes their background work. A purchase whose message is left to the daemon adds CPU time, but does not count.
 func TestBenchServiceSavings(t *testing.T) {
 	host := benchpage.Host()
 	_, released := stacktest.CheckOut(t, baselineCommit)
@@ -149,6 +152,8 @@ var slowBrokers = []brokerPace{
 	{name: "200 messages per second", perMessage: 5 * time.Millisecond},
 }
 
+// TestBenchServiceWithASlowBroker also bounds the time of the last order, against the baseline's service beside the current
+// daemon. It fails if the baseline sheds nobody, because the broker was then not slow enough.
 func TestBenchServiceWithASlowBroker(t *testing.T) {
 	host := benchpage.Host()
 	_, released := stacktest.CheckOut(t, baselineCommit)

@@ -215,7 +215,7 @@ func allFigures(f salereport.Figures) (all []figure) {
 	return all
 }
 
-// csvFigures has the figure that came with release 0.4.0 last, so that the older columns keep their places.
+// csvFigures puts three figures last, because programs rely on the places of the other columns.
 func csvFigures(f salereport.Figures) []figure {
 	all := allFigures(f)
 	for _, added := range []string{withheld, unitsArchived, buyersArchived} {
