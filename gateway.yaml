@@ -1,6 +1,6 @@
 # The settings of `reconciler gateway`, with their defaults. The format and the variables' names are
-# those of config.yaml. Keep the gateway section and RECONCILER_GATEWAY_* away from the daemon:
-# releases before 0.8.0 reject them.
+# those of config.yaml. Keep the gateway section and RECONCILER_GATEWAY_* away from the daemon,
+# which does not need the gateway's secrets.
 
 # The gateway service, `reconciler gateway`. See docs/reference/gateway.md.
 gateway:
@@ -22,7 +22,10 @@ gateway:
   # Reloadable.
   token_sha256: []
   # Secret key from which reservation ids are derived. Required. All gateways need the same
-  # one. To change it, use new_keys.
+  # one. To change it, use new_keys. Keys are used byte for byte: only a file's byte order
+  # mark and final line breaks, and the whitespace around a line of new_keys, are removed.
+  # So a variable that ends in a line break is another key. The service warns of such
+  # mistakes at its start. Correct them on all instances, between sales.
   # To read it from a file, set key_file instead.
   key: ""
   # Keys that replace it for one activity from a version on, one ACTIVITY:VERSION:KEY per
@@ -43,8 +46,10 @@ gateway:
   # more than half of that, or if Redis's host is short of CPU.
   redis_timeout: 0s
   # Maximum open connections to the API. A further one replaces an idle one, or is closed.
+  # The service lowers this if it may not open enough files, and logs how many it needs.
   max_connections: 10000
-  # Maximum concurrent requests to RocketMQ. One can carry up to 32 messages.
+  # Maximum concurrent requests to RocketMQ. One can carry up to 32 messages, except through
+  # a proxy or above 4 KiB. rocketmq.send_rate and rocketmq.send_concurrency do not apply.
   send_concurrency: 64
   # Messages that may wait for a send. While the queue is full and the broker is healthy,
   # purchases wait before they reserve, for at most half of queue_wait.

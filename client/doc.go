@@ -30,6 +30,26 @@
 // that it holds no unit in any version that the source knows. So a winner who retries hears that they won, also after a
 // roll. A first attempt costs Redis less, but set FirstAttempt only if the request_id cannot have been sent before.
 //
+// # Catalogs
+//
+// A [RedisCatalog] derives each version's secret from your key. The first requests for a new or idle SKU wait up to two
+// seconds for one shared read. Activities that you do not name are NOT_ON_SALE.
+//
+//   - Reads for unknown SKUs are rate-limited, so a flood of made-up ones can delay a new SKU, but not one that is selling.
+//     [Activity].SKUs answers NOT_ON_SALE for all others without a read.
+//   - A SKU that a roll skipped answers from its last version. Without [Options].Orders, the gateway finds that version
+//     only if it has read it before, or if it is among the 99 versions below the current one.
+//   - To change the key, deploy [Activity].NewKeys to all gateways, and then open that version. Nothing detects a gateway
+//     that keeps the old key.
+//   - The version never goes down. Restart the gateways if you reset both Redis and PostgreSQL to an earlier one.
+//
+// A listed [Catalog] needs [Catalog.Follow], which reports a current version that is not listed, and a bucket count that
+// differs from Redis. If Redis has no bucket count, it detects only one that is too low. A [ScopeSource] of your own must
+// also be a [VersionSource], or a retry does not find its reservation in another version.
+//
+// With [Options].Orders, a sale that Redis lacks can get a final answer. An unregistered sale stays SYSTEM_BUSY while
+// Redis has it or a listed catalog includes it, and [Options].Logger gets the cause.
+//
 // # Admission control
 //
 //   - Concurrency limit. Calls in flight are limited per Redis node, depending on its latency. The limit starts at one,
@@ -69,6 +89,11 @@
 //	QueueWait        QueueWait                   QueueWait plus three budgets
 //	QueueWait: -1    no queue, and no limit      three budgets
 //
+// Keep your HTTP timeouts above that. Set QueueWait to five seconds above about 5,000 units per Redis node, if CPU is short,
+// or if round trips exceed 30 ms. Raise Budget from its 40 ms if round trips exceed half of it, because a second attempt
+// then has no time to connect, or if over 120 gateways share a node. Give all gateways of a node the same one: a longer
+// timeout, such as the gateway service's 250 ms, allows a backlog in Redis in which attempts of the others time out.
+//
 // A QueueWait of at most twelve budgets may end before the concurrency limit has grown. Then up to 512 requests that
 // have waited for half of it are sent despite the limit, unless Redis seems overloaded or a crowd is still arriving.
 //
@@ -106,6 +131,14 @@
 // Scripts use the PipelinePoolSize pool, then the PoolSize pool. Use a separate client for SCAN. Lookups and product
 // pages share pipelines on at most four connections per node. A [RedisCatalog] uses up to three more, and reads of
 // Redis's clock two.
+//
+// Set DB to the daemon's redis.db, and pass its redis.key_prefix to the catalog's SetKeyPrefix, [Options].KeyPrefix and
+// [ConsumerOptions].KeyPrefix. A missing permission can abort a script halfway; that request is never accepted. To rotate
+// a password without a restart, set CredentialsProvider.
+//
+// While a bucket's slot migrates, its buyers get SYSTEM_BUSY, so migrate slots before the sale. All shards behind one
+// proxy address share one concurrency limit, so under heavy load a hung shard delays the others until its first calls
+// time out.
 //
 // # Failovers
 //

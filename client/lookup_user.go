@@ -14,7 +14,8 @@ import (
 //
 // Its first search reads only the user key of each version, and finds no outcome. It therefore passes every check that
 // NOT_FOUND must pass, which proves that no version hides a reservation. It then reads the reservations that those keys
-// name, and asks PostgreSQL about them and about the buyer's other orders.
+// name, and asks PostgreSQL about them and about the buyer's other orders. Without PostgreSQL's answer, an order in
+// version 7 beside a queued reservation in version 8 gives QUEUED, because that order may have been cancelled since.
 
 var errUserKeyMalformed = errors.New("the user key does not hold a reservation id")
 

@@ -30,6 +30,14 @@ var (
 // pollReads asks PostgreSQL for all lookups, one batch at a time, so they keep at most one connection busy. A batch
 // starts at once if none is running, and the reads that arrive meanwhile share the next one. Nothing is cached, so a read
 // that begins after a commit sees it.
+//
+//	the lookup                      waits   without an answer
+//	polls a queued reservation      200 ms  QUEUED
+//	has another answer from Redis   400 ms  Redis's answer
+//	has none                        2 s     SYSTEM_BUSY
+//
+// The first two do not wait at all while the queries fail or take over 200 ms. Only [maxStalledWaits] of the third kind
+// wait once one has failed or is overdue.
 type pollReads struct {
 	query func(context.Context, []*pollRead) error
 

@@ -121,6 +121,9 @@ func (d *Dispatcher) Send(ctx context.Context, cases []worker.Case, tally *worke
 // Resend sends lost messages again, with the same message_id. Only a send that the broker may have stored
 // counts towards max_resends, so an outage never leads to a release. A crash before the count costs one
 // extra resend.
+//
+// A send that ends in an unrecognized error counts. Under DLedger, even a message that the broker calls too large or
+// illegal may be stored, so the consumer can receive duplicates.
 func (d *Dispatcher) Resend(ctx context.Context, cases []worker.Case, tally *worker.Tally) {
 	var chains [][]reservation.Effect
 	var waiting []sent

@@ -53,12 +53,33 @@ On request it also prepares the stock view, the gateway service and the consumer
 
 No service is modified. It prompts for anything that it cannot detect, or marks it with a
 comment in the file. This includes the order table, unless the data identifies it. With
---orders FILE, the trigger is installed on a table that your SELECT reads.
+--orders FILE, the trigger is installed on the table that supplies the SELECT's reservation
+id. That id and the order number must be stored, not computed. Only you can read the files.
 
-A rerun replaces the plan in DIR, unless that was edited or partly applied, or is for
-another database. To keep an edited SELECT, pass it as --orders DIR/orders.sql.
-The key, the token and the passwords stay the same. To add these optional parts to an
-installed reconciler, name a new DIR, and pass the daemon's settings with --config.
+The trigger reads only plain columns of its own table. For a JSON or numeric reservation id, or
+an order number in another table, the plan adds a column and fills it for new orders. Apply
+that outside a sale: prepared SELECT * statements fail until they are prepared again.
+
+--stock reads up to 1,000 rows; the table may be empty. It asks about NULL counts, sold above
+total, a negative free, several rows for a SKU, and row-level security. Nothing is written if
+the SELECT fails or seckill.stock_evidence exists. Select activity_version only with a row per
+version. If you change the columns, plan again.
+
+The gateway's login, seckill_gateway, can only read claims and the order view. If it exists
+already, it keeps its password, which you add to gateway.postgres_url.
+
+A rerun replaces the plan in DIR, and keeps its key, token and passwords. An edited gateway.yaml
+stays, and the plan names the settings to review in it. If you have moved that file away, put
+it back first, or its key and password are not kept. A rerun fails if:
+
+  - you edited another file, or the gateway's PostgreSQL address. Delete that file, or name a
+    new DIR. To keep an edited SELECT, pass its file to --orders or --stock
+  - it lacks the earlier --stock, --gateway or --consumer. Pass it again, or delete its file
+  - the plan was fully or partly applied, is for another database, or has no .checksums.json.
+    Its undo.sql may be the only record of what was installed
+
+To add the optional parts to an installed reconciler, name a new DIR, and pass the daemon's
+settings with --config.
 
 Exit status: 0 files written, regardless of findings; 1 nothing written; 3 something could
 not be found.`,
@@ -194,10 +215,17 @@ during a sale. If it is interrupted, run it again.
 
 It then uses DIR/config.yaml, as the daemon will, to register the sales that have orders
 and run doctor and a deep reconciliation. It does not start the daemon or release
-anything. If the plan has a gateway.yaml, it tries that file's PostgreSQL login, and
-compares its settings with the daemon's. A plan that only adds to an installation has no
-config.yaml: pass the daemon's with --config. It imports nothing if the settings name another
-database than --postgres.
+anything. A plan that only adds to an installation has no config.yaml: pass the daemon's with
+--config. If the settings name another database than --postgres, it installs, imports nothing,
+and exits with 1.
+
+With a gateway.yaml, it fails after installing if that file's PostgreSQL login does not work,
+or its key prefix, Redis database or message settings differ from the daemon's. It goes by the
+two files, even if a variable overrides them. Different addresses, Redis modes or TLS settings
+only cause a warning. It does not try the gateway's Redis and RocketMQ logins.
+
+To use a migration tool such as Flyway instead, follow the header of setup.sql. Later migrate
+commands need the same login, with ?role=seckill_owner, in postgres.migrate_url.
 
 Exit status: 0 installed and consistent, 1 not installed or something is broken,
 2 installed, and there is drift for the daemon to repair, 3 something could not be read.`,

@@ -27,7 +27,26 @@ func newCheck(a *app) *cobra.Command {
 every check of ` + "`reconcile --deep`" + ` that needs no installation, and reports units reserved
 for no buyer, orders without a unit, and waiting buyers. It is safe to run during a sale.
 
-It needs no configuration file, and only these permissions:
+It scans the keys under redis.key_prefix. It skips these sales, and the verdict is then
+incomplete unless another sale has drift:
+
+  - one without orders in this database: it belongs to another environment, or the database
+    has lost its orders. Select your own sales with --activity
+  - a version far below the current one. Select it with --version
+  - one past its retention whose keys never expire. Delete them
+
+It searches columns for sampled reservation ids. Among several order tables it picks the one
+whose order numbers match Redis, or reports a guess; --orders overrides it. Cancelled orders
+count as active unless you pass --cancelled, as in status=40,50 or cancelled_at=set.
+
+Tables over 32 MB are searched only through indexes and in their last 8 MB, and
+postgres.statement_timeout limits each statement. If no index covers a sale's orders, it tries
+to read only those created since one day before the first sale. A full scan needs a
+confirmation or --read-whole-tables. On a lagging replica it skips the newer reservations, and
+their sale is incomplete.
+
+It leaves only scripts in Redis's script cache, and creates no consumer group or offset. It
+needs no configuration file, and only these permissions:
 
   PostgreSQL  SELECT on the order tables. The server may be a hot standby.
   Redis       those of seckill-reader in deploy/redis/users.acl, which include

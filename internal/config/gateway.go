@@ -33,7 +33,10 @@ type Gateway struct {
 	// List two during a rotation.
 	TokenSHA256 []string `yaml:"token_sha256" reload:"yes"`
 	// Secret key from which reservation ids are derived. Required. All gateways need the same
-	// one. To change it, use new_keys.
+	// one. To change it, use new_keys. Keys are used byte for byte: only a file's byte order
+	// mark and final line breaks, and the whitespace around a line of new_keys, are removed.
+	// So a variable that ends in a line break is another key. The service warns of such
+	// mistakes at its start. Correct them on all instances, between sales.
 	Key string `yaml:"key" secret:"text"`
 	// Keys that replace it for one activity from a version on, one ACTIVITY:VERSION:KEY per
 	// line. Deploy a new key to all gateways before you roll to that version.
@@ -51,8 +54,10 @@ type Gateway struct {
 	// more than half of that, or if Redis's host is short of CPU.
 	RedisTimeout time.Duration `yaml:"redis_timeout"`
 	// Maximum open connections to the API. A further one replaces an idle one, or is closed.
+	// The service lowers this if it may not open enough files, and logs how many it needs.
 	MaxConnections int `yaml:"max_connections"`
-	// Maximum concurrent requests to RocketMQ. One can carry up to 32 messages.
+	// Maximum concurrent requests to RocketMQ. One can carry up to 32 messages, except through
+	// a proxy or above 4 KiB. rocketmq.send_rate and rocketmq.send_concurrency do not apply.
 	SendConcurrency int `yaml:"send_concurrency"`
 	// Messages that may wait for a send. While the queue is full and the broker is healthy,
 	// purchases wait before they reserve, for at most half of queue_wait.

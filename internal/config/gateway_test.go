@@ -22,8 +22,8 @@ func generateGateway(t *testing.T) []byte {
 	t.Helper()
 	var own, shared bytes.Buffer
 	own.WriteString(`# The settings of ` + "`reconciler gateway`" + `, with their defaults. The format and the variables' names are
-# those of config.yaml. Keep the gateway section and RECONCILER_GATEWAY_* away from the daemon:
-# releases before 0.8.0 reject them.
+# those of config.yaml. Keep the gateway section and RECONCILER_GATEWAY_* away from the daemon,
+# which does not need the gateway's secrets.
 `)
 	writeStruct(t, &own, comments(t), reflect.ValueOf(Default()), "", func(path string) bool { return strings.HasPrefix(path, "gateway") })
 	own.WriteString(`

@@ -45,7 +45,8 @@ type receipt interface {
 // after a timeout only if the repeats do not place it soon.
 //
 // A SKU is blocked from a timeout during which it had no order, until its next order. It then gets only probes and
-// patient repeats.
+// patient repeats. Its messages return to RocketMQ without a call after about two seconds. With four or more connections,
+// all blocked SKUs together leave at least a quarter of them to the others.
 type scheduler struct {
 	ctx         context.Context //nolint:containedctx // Deliveries and timers start calls, and have no context.
 	orders      placer

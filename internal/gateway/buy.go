@@ -53,7 +53,8 @@ func (c *click) query() client.Query {
 }
 
 // buy answers a call of [pathBuy], and returns the route whose work it has done. The call is counted under that route,
-// so alerts and health reports mean the same for both kinds of app.
+// so alerts and health reports mean the same for both kinds of app. A SYSTEM_BUSY that only makes the app repeat after a
+// SOLD_OUT that Redis has not stored, or after NOT_FOUND, counts as that code, because nothing has failed.
 func (s *Service) buy(w http.ResponseWriter, r *http.Request) (countAs route, answer response) {
 	body, rejection := s.readCall(w, r, client.NextRepeat)
 	if rejection != nil {

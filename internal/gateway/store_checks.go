@@ -19,7 +19,12 @@ const (
 	reconnectPause = 250 * time.Millisecond
 )
 
-// watchStores checks the stores in the background, so that a mistake shows before the first buyer meets it.
+// watchStores checks the stores in the background, so that a mistake shows before the first buyer meets it. A store works if:
+//
+//   - Redis: the login can read, write and run scripts under redis.key_prefix, redis.mode fits, Redis is neither full nor a
+//     replica, and every master answers.
+//   - RocketMQ: each order topic has a route, and a broker that answers and did not fail the latest send.
+//   - PostgreSQL: the login can run a lookup's queries, on a primary with a migrated schema. This keeps one connection open.
 func (b *backend) watchStores() {
 	b.redisStatus = b.newStoreStatus("redis", "Redis", "buyers get SYSTEM_BUSY: check that it runs, and the redis settings")
 	b.watch(b.redisStatus, b.checkRedis, b.redisPause)

@@ -1,12 +1,13 @@
 // Package consumerwatch detects a faulty consumer, which takes messages without answering them, while a resend can still help.
 //
-// It opens and closes release_storm, dropped_messages, rejection_storm and all_rejected by the rules in docs/reference/safeguards.md, and releases nothing: the
+// It opens and closes release_storm, dropped_messages, rejection_storm and all_rejected (docs/reference/safeguards.md), and releases nothing: the
 // compensator's gate enforces the halts. Decisions are stored in PostgreSQL, so a restart loses none.
 //
 // The package uses these terms:
 //
 //   - A reservation is unanswered while it has neither an order nor a rejection.
-//   - It is silent if the consumer has also taken its message, and should have answered by now.
+//   - It is silent if the consumer has also taken its message, and should have answered by now: the last send is over a
+//     minute old, or row 14 is due. An early resend does not restart that minute, nor end the silence while it is queued.
 //   - A halt is the release_storm task of one bucket. While it is open, the bucket's silent reservations are not released.
 //
 // Start with limits.go, which has the rules. measure.go and census.go read their input, halts.go opens halts, and

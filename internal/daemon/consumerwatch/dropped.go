@@ -19,6 +19,7 @@ import (
 // So this file applies the limits as if no resend had helped, and opens dropped_messages, which halts nothing.
 
 // repeats remembers the reservations whose consumed message was resent, until they would have expired.
+// A restart forgets those that were not reported yet.
 // The zero value is empty.
 type repeats struct {
 	mu   sync.Mutex

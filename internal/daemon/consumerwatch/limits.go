@@ -10,8 +10,15 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// limit holds the rules that follow from fencer.max_release, as pure functions. "Silent reservations" in
-// docs/reference/safeguards.md describes them for operators.
+// limit holds the rules that follow from fencer.max_release, as pure functions. Silent reservations open release_storm if:
+//
+//  1. releasing them as they expire would exceed their bucket's release limit ([limit.exceededBy]);
+//  2. in some period until now, they exceed max_release.min plus a tolerated share of their activity ([limit.worstShare]);
+//  3. in such a period, they exceed max_release.min and are a majority ([limit.minTotal]); or
+//  4. their consumer group as a whole meets rule 2 or 3 ([limit.faultyActivities]).
+//
+// All rules also count the silent reservations that were released within the last window. For rules 2 to 4, that count
+// restarts when an operator decides any halt of the group. A percentage of 100 disables the rules, and rejection_storm.
 //
 // The examples in this file use the defaults: percent 5, min 20 and a window of 10 minutes.
 type limit struct{ compensator.MaxRelease }

@@ -143,7 +143,15 @@ func suggestionRows(defaults limit) map[string]sweepRow {
 	return rows
 }
 
-// TestSweep plays random sales against the share rules.
+// TestSweep plays random sales against the share rules; TEST_FULL_SIZE=1 plays more of them. The rules cannot tell a silently
+// rejected buyer from a dropped one, so a higher percentage hides more. Of 600 buyers, on SKUs below a bucket's limit:
+//
+//	usual silent rejections  max_release.percent  released unreported, at most  silent share that is reported
+//	5%                       5 (default)          80                            20%
+//	6%                       15                   140                           30%
+//	10%                      25                   200                           40%
+//	20%                      50                   300                           65%
+//	45%                      80                   480                           95%
 func TestSweep(t *testing.T) {
 	defaults := limit{compensator.MaxRelease(config.Default().Fencer.MaxRelease)}
 	const notified = time.Minute // a generous time from a halt to its notification

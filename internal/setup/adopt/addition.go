@@ -35,7 +35,7 @@ func (p Plan) WriteAddition(ctx context.Context, dir string) (written bool, _ er
 	if Exists(dir) && !ContentsOf(dir).Addition {
 		return false, fmt.Errorf("no plan was written: this database has been adopted already, and the files in %s may be the only record of that. "+
 			"To add the stock view, the gateway or the consumer, name a new directory, and pass the daemon's settings with --config "+
-			"(docs/adopt/special-cases.md#adding-to-an-installation)", dir)
+			"(docs/adopt/adopting.md#adding-to-an-installation)", dir)
 	}
 
 	p.Found = &check.Result{Standby: shop.Standby()}

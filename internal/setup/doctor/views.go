@@ -66,7 +66,7 @@ func (r *rows) stockView(view servicehealth.View) {
 			stockViewRemedy(view.Err))
 	case len(view.RowLimits) > 0:
 		r.add(name, Warning, "seckill.stock_evidence ends in "+rowLimits(view)+", which can hide stock rows from the daemon",
-			"as an administrator, run `DROP VIEW seckill.stock_evidence`, and add the view without the clause (docs/adopt/special-cases.md#adding-to-an-installation)")
+			"as an administrator, run `DROP VIEW seckill.stock_evidence`, and add the view without the clause (docs/adopt/adopting.md#adding-to-an-installation)")
 	case view.OwnVersions:
 		r.add(name, Warning, "seckill.stock_evidence shows free with an activity_version of its own, but free must cover all versions of a SKU",
 			"as an administrator, drop the view, create it without activity_version, and grant it again (docs/adopt/manual-setup.md#the-stock-view)")

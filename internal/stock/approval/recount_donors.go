@@ -23,6 +23,14 @@ func availableElsewhere(books transfer.Books, scope reservation.Scope) (units in
 // If so, the advice names its first transfer. Otherwise it says why they cannot.
 //
 // For a shortfall of 3, and other buckets with 2 and 1 available, that transfer moves 2 units.
+//
+// A closed bucket cannot be recounted, so it gives units only if its counters are right. With 50 allocated and 40 orders:
+//
+//	initial  reserved  available  it can give
+//	50       40        10         10 units
+//	50       40        12         none, because the counters do not add up
+//	50       38        12         none, because two available units belong to orders
+//	52       40        12         none, nor can any other bucket, because the version's sum is wrong
 func (a *Approver) shortfallAdvice(ctx context.Context, books transfer.Books, scope reservation.Scope, held int64) (advice texts.Text, coverable bool, _ error) {
 	initial := books.Expected(scope.Bucket)
 	shortfall := held - initial

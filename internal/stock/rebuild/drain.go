@@ -17,7 +17,10 @@ import (
 // their buyers would hear SYSTEM_BUSY after a loss until the retention ends. An empty id matches all activities.
 //
 // A bucket is drained once it has been quiet for fencer.settle, and the consumer has passed the messages up to then.
-// That takes at least two calls. A bucket or a backlog that cannot be read is left to a later one.
+// That takes at least two calls. A bucket or a backlog that cannot be read is left to a later one. With the default
+// of 10 seconds, a bucket that became quiet at 22:00:00 needs the messages up to 22:00:10.
+//
+// The daemon calls this every 15 seconds, also in observe mode, and a rebuild after its wait, even with --ignore-backlog.
 func (b *Rebuilder) NoteDrained(ctx context.Context, activityID string) error {
 	quiet, err := b.quietBuckets(ctx, activityID)
 	if err != nil || len(quiet) == 0 {

@@ -13,6 +13,10 @@ import (
 
 // restocks is what the stock row says about a version's cancellations. returns.max_return guards against an order view that calls
 // paid orders cancelled. Such orders restock nothing, so a row that has followed the cancellations speaks against them.
+//
+// If 60 of 100 orders are cancelled and restocked, active orders + free goes from 100 + 400 to 40 + 460. With a wrong view it
+// falls to 40 + 400. Without an earlier value, the limit holds. Units sold outside the sale count as a counter's rise if they
+// fall into the same pass as cancellations, so a row with regular orders should show only free.
 type restocks int
 
 const (
@@ -99,6 +103,7 @@ func (s *sweep) acceptTally(ctx context.Context, v *version, facts ledger.Versio
 }
 
 // restockPatience is how long a counter may lag behind the cancellations before their returns halt. A late restock ends sooner.
+// `run --once` and `reconcile --repair` halt without waiting.
 const restockPatience = time.Minute
 
 // holdSuspect keeps due units off sale, because their orders may be paid. If that lasts, it opens the task that halts the scope.

@@ -157,10 +157,10 @@ func telling(key string) string {
 
 // Properties by which a proxy tells the type of a message.
 const (
-	// propertyFIFO is the message group.
+	// propertyFIFO is the message group. Each message has its own.
 	propertyFIFO = "__SHARDINGKEY"
 	// propertyForwarded marks a message that is passed on, whose type a proxy of 5.3.2 or later does not compare with
-	// the topic's.
+	// the topic's. A TRANSACTION topic needs no real transaction, because the reservation already exists.
 	propertyForwarded = "TRANSFER_FLAG"
 )
 

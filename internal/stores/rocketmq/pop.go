@@ -22,6 +22,12 @@ import (
 // A sign is a sentence that describes an observation of POP; "" means that there is none. Brokers forget most signs when
 // they restart, so the first one is stored in the registry in PostgreSQL. Each pass (one lookup of a batch of messages)
 // can store a sign. Only [Evidence.watchPOP] also clears it.
+//
+//	sign                                                  disappears
+//	the group's consume mode on the topic is POP          by `mqadmin setConsumeMode`
+//	a broker has counted pops or their acknowledgements   when that broker restarts
+//	an online consumer has registered as POP              when it goes offline
+//	a topic %RETRY%GROUP_TOPIC or %RETRY%GROUP+TOPIC      when it is deleted
 
 // popSign asks one broker for a sign of POP, and returns the first that it finds. No single sign covers every client:
 // Java clients follow the consume mode, and clients behind a proxy show only in the broker's counters.

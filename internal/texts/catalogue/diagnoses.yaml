@@ -345,7 +345,7 @@ correct the view or the value that the error names (docs/adopt/manual-setup.md#t
 'seckill.order_evidence ends in {clauses}, which can hide orders from the daemon and from their buyers': 'seckill.order_evidence 以 {clauses} 结尾，可能使守护进程和用户查不到订单'
 'remove the clause from your SELECT, and run `reconciler migrate evidence FILE`': '请从查询中删除该子句，再执行 `reconciler migrate evidence FILE`'
 'seckill.stock_evidence ends in {clauses}, which can hide stock rows from the daemon': 'seckill.stock_evidence 以 {clauses} 结尾，可能使守护进程看不到部分库存行'
-'as an administrator, run `DROP VIEW seckill.stock_evidence`, and add the view without the clause (docs/adopt/special-cases.md#adding-to-an-installation)': '请以管理员身份执行 `DROP VIEW seckill.stock_evidence`，去掉该子句后重新添加视图（docs/adopt/special-cases.md#adding-to-an-installation）'
+'as an administrator, run `DROP VIEW seckill.stock_evidence`, and add the view without the clause (docs/adopt/adopting.md#adding-to-an-installation)': '请以管理员身份执行 `DROP VIEW seckill.stock_evidence`，去掉该子句后重新添加视图（docs/adopt/adopting.md#adding-to-an-installation）'
 'seckill.stock_evidence is suspended, so your stock table is not checked and cancelled orders are not resold': 'seckill.stock_evidence 已暂停，库存表不会被核对，已取消的订单也不会重新售卖'
 'when the tables are altered, run `reconciler migrate evidence --resume`. It says what to do if the view no longer fits': '表结构变更完成后，请执行 `reconciler migrate evidence --resume`。如果视图已不适用，该命令会给出处理办法'
 the query for one SKU's stock scans all of {table}: 查询单个 SKU 的库存会全表扫描 {table}
