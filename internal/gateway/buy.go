@@ -113,7 +113,8 @@ func (b *backend) poll(ctx context.Context, c *click) (client.Reply, error) {
 }
 
 // preferOrder replaces a release by the order that a lost click of the buyer has made. An order in another version does
-// not count: a shop rejects the buyers of an earlier round as a matter of course.
+// not count: a shop rejects the buyers of an earlier round as a matter of course. The order is found only if its claim
+// names the user, and the claim or the order has the version or the request id.
 func (b *backend) preferOrder(ctx context.Context, c *click, version int64, reply client.Reply) client.Reply {
 	if reply.Code != string(client.StateReleasing) && reply.Code != string(client.StateReleased) {
 		return reply

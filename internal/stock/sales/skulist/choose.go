@@ -106,6 +106,7 @@ func detectUnits(all columnSet) (_ Column, problem texts.Text) {
 }
 
 // usualBuyerLimit decides between a rejection and a [List].Doubt where the names do not. It never silences a column.
+// Next to a Stock of 5,000, a Sale limit of 200 competes as the quota, and one of 2 does not.
 const usualBuyerLimit = 10
 
 // holdsQuotaOf reports whether c probably says how many of the other column's units are for sale.
