@@ -16,6 +16,8 @@ type Scopes interface {
 	Occupied(ctx context.Context) (map[reservation.Scope]error, error)
 	// Check verifies that PostgreSQL is authoritative for the buckets, and tells which may be changed.
 	Check(ctx context.Context, scopes []reservation.Scope) (worker.Workable, error)
+	// CheckAuthority is Check for changes that move no stock. It does not read the stock of buckets that were sound.
+	CheckAuthority(ctx context.Context, scopes []reservation.Scope) (worker.Workable, error)
 }
 
 // Redis reads reservations.
@@ -155,8 +157,11 @@ func (h *Hints) keepOpen(inputs []reservation.Input) []reservation.Input {
 	return open
 }
 
+// scopeCheck is one of the checks of [Scopes].
+type scopeCheck func(context.Context, []reservation.Scope) (worker.Workable, error)
+
 // readWithOrders returns the open reservations of the buckets that may be changed, with PostgreSQL's evidence.
-func (h *Hints) readWithOrders(ctx context.Context, refs []reservation.Ref, tally *worker.Tally) []reservation.Input {
+func (h *Hints) readWithOrders(ctx context.Context, refs []reservation.Ref, check scopeCheck, tally *worker.Tally) []reservation.Input {
 	inputs := h.keepOpen(h.read(ctx, refs, tally))
 	if len(inputs) == 0 {
 		return nil
@@ -167,7 +172,7 @@ func (h *Hints) readWithOrders(ctx context.Context, refs []reservation.Ref, tall
 		scopes[i] = inputs[i].Member.Scope
 	}
 
-	checked, err := h.Scopes.Check(ctx, scopes)
+	checked, err := check(ctx, scopes)
 	if err != nil {
 		tally.Failed(fmt.Errorf("check the scopes: %w", err))
 		return nil

@@ -18,7 +18,7 @@ func (h *Hints) Release(ctx context.Context) *worker.Tally {
 	for batch := range slices.Chunk(h.permitted(ctx, rejected, tally, worker.JobCompensator), h.Walk.Limits.Batch) {
 		h.undecided.attemptAnswers(batch)
 
-		cases := h.decideAnswered(ctx, batch, reservation.OrderRejected, tally)
+		cases := h.decideAnswered(h.readWithOrders(ctx, batch, h.Scopes.Check, tally), reservation.OrderRejected)
 		cases = h.brake.admit(ctx, h.Postgres, &h.undecided, cases, tally)
 
 		began := time.Now()
@@ -37,11 +37,14 @@ func (h *Hints) Confirm(ctx context.Context) *worker.Tally {
 	tally := worker.NewTally()
 	h.refresh(ctx, tally)
 
+	// A batch pays for each bucket in it. With a bucket's orders together, a backlog costs less for each order, and so shrinks.
 	ordered := h.undecided.dueAnswered(reservation.OutcomeOrder, nil)
+	slices.SortStableFunc(ordered, func(a, b reservation.Ref) int { return compareScopes(a.Scope, b.Scope) })
+
 	for batch := range slices.Chunk(h.permitted(ctx, ordered, tally), h.Walk.Limits.Batch) {
 		h.undecided.attemptAnswers(batch)
 
-		cases := h.decideAnswered(ctx, batch, reservation.OrderExists, tally)
+		cases := h.decideAnswered(h.readWithOrders(ctx, batch, h.Scopes.CheckAuthority, tally), reservation.OrderExists)
 
 		before := tally.Done[worker.DoneOrderCreated]
 		h.actor().act(ctx, cases, tally)
@@ -55,8 +58,8 @@ func (h *Hints) Confirm(ctx context.Context) *worker.Tally {
 }
 
 // decideAnswered returns the decisions for the reservations whose evidence confirms the hint. It postpones those that are too young.
-func (h *Hints) decideAnswered(ctx context.Context, refs []reservation.Ref, state reservation.OrderState, tally *worker.Tally) []worker.Case {
-	answered, _ := worker.Split(h.readWithOrders(ctx, refs, tally), func(in *reservation.Input) bool { return in.Orders.State == state })
+func (h *Hints) decideAnswered(inputs []reservation.Input, state reservation.OrderState) []worker.Case {
+	answered, _ := worker.Split(inputs, func(in *reservation.Input) bool { return in.Orders.State == state })
 
 	for _, in := range answered {
 		if _, atMS, ok := reservation.PlanEarly(in, in.Policy.HintDelay()); ok && in.NowMS < atMS {

@@ -101,7 +101,7 @@ func (h *Hints) decideAbsent(ctx context.Context, absent []reservation.Input, ta
 
 	var lost []reservation.Input
 
-	for _, in := range h.readWithOrders(ctx, refsOf(absent), tally) {
+	for _, in := range h.readWithOrders(ctx, refsOf(absent), h.Scopes.Check, tally) {
 		before := searched[in.Member.ID]
 		in.Messages = before.Messages
 

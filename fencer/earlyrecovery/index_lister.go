@@ -17,7 +17,7 @@ const (
 
 	// These keep a round trip within about a millisecond of Redis's time.
 	idsAtOnce    = 512
-	scopesAtOnce = 16
+	scopesAtOnce = 64
 )
 
 // indexLister lists the ids in reservation_expiry, and reads no hashes.

@@ -244,6 +244,37 @@ func (s *Scopes) Check(ctx context.Context, scopes []reservation.Scope) (worker.
 	return s.checkUndecided(ctx, v, wanted)
 }
 
+// CheckAuthority is [Scopes.Check] for changes that move no stock, and that a consumer may make without any check. If all
+// the scopes were workable at their last check, it only verifies PostgreSQL, which takes Redis a fraction of the time.
+func (s *Scopes) CheckAuthority(ctx context.Context, scopes []reservation.Scope) (worker.Workable, error) {
+	v, err := s.survey(ctx)
+	if err != nil {
+		return worker.Workable{}, err
+	}
+
+	doubted := map[reservation.Scope]bool{}
+	for _, scope := range scopes {
+		doubted[scope] = true
+	}
+
+	var sound []reservation.Scope
+
+	for i := range v.registered {
+		if scope := v.registered[i].Scope; doubted[scope] && v.condition(i) == ScopeWorkable {
+			sound = append(sound, scope)
+			delete(doubted, scope)
+		}
+	}
+
+	if len(doubted) == 0 {
+		if _, err := s.guard.Check(ctx, sound); err == nil {
+			return worker.Workable{Scopes: slices.DeleteFunc(sound, s.guard.AwaitsFencing)}, nil
+		}
+	}
+
+	return s.Check(ctx, scopes) // it also remembers what is wrong
+}
+
 func (s *Scopes) checkUndecided(ctx context.Context, v *survey, undecided map[reservation.Scope]error) (worker.Workable, error) {
 	if len(undecided) == 0 {
 		return worker.Workable{}, nil

@@ -101,6 +101,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 	left := limits.Items
 	size := cmp.Or(w.FirstBatch, limits.Batch)
 	until := map[reservation.Scope]int64{}
+	pageSize := usualPage
 	for len(open) > 0 {
 		if ctx.Err() != nil {
 			tally.Failed(fmt.Errorf("pass over %s abandoned: %w", w.Index, context.Cause(ctx)))
@@ -112,13 +113,15 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 		if open = w.notHeld(ctx, open, tally); len(open) == 0 {
 			break
 		}
-		requests := w.requests(open, min(size, limits.Batch, left), until)
+		requests := w.requests(open, min(size, limits.Batch, left), pageSize, until)
 		slow := limits.slowAfter(size)
 		size = limits.Batch
 		open = open[len(requests):]
 		var pages []reservation.Page
 		own := NewTally()
-		for _, reply := range pager.Pages(ctx, requests) {
+		replies := pager.Pages(ctx, requests)
+		pageSize = nextPageSize(replies)
+		for _, reply := range replies {
 			if reply.Err != nil {
 				tally.Unread(reply.Scope, reply.Err, reply.Damaged)
 				continue
@@ -156,9 +159,10 @@ func (w *Walk) notHeld(ctx context.Context, open []reservation.Scope, tally *Tal
 	return slices.DeleteFunc(slices.Clone(open), func(s reservation.Scope) bool { return held[s] })
 }
 
-// requests divides a batch evenly among the scopes. Those that do not fit wait for the next batch.
-func (w *Walk) requests(open []reservation.Scope, batch int, until map[reservation.Scope]int64) []PageRequest {
-	share := max(batch/len(open), min(minShare, batch/8), 1)
+// requests divides a batch evenly among the scopes, in pages of at least pageSize. Those that do not fit wait for the next batch.
+func (w *Walk) requests(open []reservation.Scope, batch, pageSize int, until map[reservation.Scope]int64) []PageRequest {
+	smallest := min(pageSize, batch/8)
+	share := max(batch/len(open), smallest, 1)
 	requests := make([]PageRequest, 0, len(open))
 	for left := batch; len(requests) < len(open) && left > 0; left -= share {
 		s := open[len(requests)]
@@ -169,8 +173,29 @@ func (w *Walk) requests(open []reservation.Scope, batch int, until map[reservati
 	return requests
 }
 
-// minShare keeps pages from becoming so small that round trips outweigh them.
-const minShare = 32
+const (
+	// usualPage keeps pages from becoming so small that their commands outweigh them.
+	usualPage = 32
+	shortPage = 4
+)
+
+// nextPageSize shortens the pages while the scopes have few members. Otherwise thousands of scopes with one member each
+// would make batches that are nearly empty, and each batch costs several round trips.
+func nextPageSize(last []PageReply) int {
+	members := 0
+
+	for i := range last {
+		if !last[i].End {
+			return usualPage
+		}
+
+		members += len(last[i].Members)
+	}
+
+	roomy := min(shortPage*members/max(len(last), 1), usualPage)
+
+	return max(roomy, shortPage)
+}
 
 // inTurn rotates the scopes, so that passes that end early do not always miss the same ones.
 func (w *Walk) inTurn(scopes []reservation.Scope) []reservation.Scope {
