@@ -159,10 +159,17 @@ var (
 	ErrOtherOrder = errors.New("the reservation is claimed by another order")
 	// ErrReservationFixed (SK003): an order's reservation_id may not change.
 	ErrReservationFixed = errors.New("the reservation_id of an order may not change")
+	// ErrSaleIsFull (SK004): the version has as many active orders as its quota. COMMIT raises it, and has rolled
+	// back. Call [Consumer.Reject] with [ReasonSaleIsFull], and acknowledge. In a batch of orders, some may still
+	// fit: try them one by one.
+	ErrSaleIsFull = errors.New("the sale has as many active orders as its quota")
 )
 
-// ClaimError wraps the error of your INSERT in [ErrExcluded], [ErrOtherOrder] or [ErrReservationFixed], if it is
-// one of them. Other errors are returned unchanged.
+// ReasonSaleIsFull is the reason to give after [ErrSaleIsFull]. It makes the daemon repair Redis's stock at once.
+const ReasonSaleIsFull = reservation.ReasonSaleIsFull
+
+// ClaimError wraps the error of your INSERT or COMMIT in [ErrExcluded], [ErrOtherOrder], [ErrReservationFixed] or
+// [ErrSaleIsFull], if it is one of them. Other errors are returned unchanged.
 func ClaimError(err error) error {
 	refused, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
@@ -175,6 +182,8 @@ func ClaimError(err error) error {
 		return fmt.Errorf("%w: %w", ErrOtherOrder, err)
 	case "SK003":
 		return fmt.Errorf("%w: %w", ErrReservationFixed, err)
+	case "SK004":
+		return fmt.Errorf("%w: %w", ErrSaleIsFull, err)
 	default:
 		return err
 	}

@@ -29,6 +29,10 @@ const RowOrphan = -1
 // causeConsumed is the cause of an action on a message that was consumed without a claim.
 const causeConsumed = "consumed_without_claim"
 
+// ReasonSaleIsFull is the reason of the claim and the release of a reservation whose version had as many active orders
+// as its quota. It shows that Redis offered too many units, and says nothing against the consumer.
+const ReasonSaleIsFull = "sale_is_full"
+
 // Input is everything that a decision rests on.
 type Input struct {
 	Member   Member
@@ -40,6 +44,8 @@ type Input struct {
 
 	// EarlySendBlocked says that no broker took the early send of its message, which therefore does not count.
 	EarlySendBlocked bool
+	// SaleIsFull says that its version has as many active orders as its quota. Only [PlanEarly] uses it.
+	SaleIsFull bool
 }
 
 // Action is a decision: one row of the decision table in docs/learn/protocol.md.
@@ -118,6 +124,9 @@ func (in Input) decideClaimed() Action {
 	status := in.Member.Reservation.Status
 	switch in.Orders.State {
 	case OrderRejected:
+		if in.Orders.Reason == ReasonSaleIsFull {
+			return in.act(7, VerbCompensate, Path(status, StatusRejected), ReasonSaleIsFull)
+		}
 		return in.act(7, VerbCompensate, Path(status, StatusRejected), "rejected")
 	case OrderFenced:
 		return in.act(8, VerbCompensate, Path(status, StatusReleasePending), cmp.Or(in.Orders.Reason, "fenced"))

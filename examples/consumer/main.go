@@ -80,6 +80,8 @@ func (s shop) handle(ctx context.Context, body []byte) error {
 		claim, err = s.resolveConflict(ctx, m, violation)
 	} else if errors.Is(err, errOutOfStock) {
 		claim, err = s.contract.Reject(ctx, s.db, m, "out_of_stock")
+	} else if errors.Is(client.ClaimError(err), client.ErrSaleIsFull) { // from the commit
+		claim, err = s.contract.Reject(ctx, s.db, m, client.ReasonSaleIsFull)
 	}
 	if err != nil {
 		return err

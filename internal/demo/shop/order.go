@@ -177,6 +177,9 @@ func (t tables) classify(ctx context.Context, m client.Message, failure error) (
 	if errors.Is(failure, errNoStock) {
 		return "", reasonNoStock, nil
 	}
+	if errors.Is(client.ClaimError(failure), client.ErrSaleIsFull) {
+		return "", client.ReasonSaleIsFull, nil
+	}
 	if violation, ok := errors.AsType[*pgconn.PgError](failure); ok && violation.Code == uniqueViolation {
 		// The index name cannot tell: a duplicate violates several indexes, and a partitioned table reports the partition's.
 		if existing, found, err := t.find(ctx, m.ReservationID); found || err != nil {

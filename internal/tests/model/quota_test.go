@@ -30,7 +30,10 @@ type quotaRules struct {
 	unchecked, checksEarly, neverRejects, keepsCount, skipsClaim bool // planted faults
 }
 
-const quotaUnits, quotaBuyers = 2, 4
+const (
+	quotaUnits  = 2
+	quotaBuyers = 4
+)
 
 type quotaBucket struct {
 	holds     [quotaBuyers]bool

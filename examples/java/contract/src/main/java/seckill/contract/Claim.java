@@ -18,6 +18,10 @@ public record Claim(String outcome, String orderId, boolean won) {
     public static final String OTHER_ORDER = "SK002";
     /** SQLSTATE of an update that changes an order's reservation. */
     public static final String RESERVATION_FIXED = "SK003";
+    /** SQLSTATE of the commit of an order whose sale is full. Reject it with {@link #REASON_SALE_IS_FULL}. */
+    public static final String SALE_IS_FULL = "SK004";
+    /** The reason that makes the daemon repair Redis's stock at once. */
+    public static final String REASON_SALE_IS_FULL = "sale_is_full";
 
     public boolean isOrder() {
         return outcome.equals("ORDER");

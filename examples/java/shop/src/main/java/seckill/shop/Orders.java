@@ -10,6 +10,7 @@ import org.springframework.context.annotation.Profile;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.stereotype.Component;
+import org.springframework.transaction.TransactionException;
 import org.springframework.transaction.support.TransactionTemplate;
 import seckill.contract.Claim;
 import seckill.contract.OrderMessage;
@@ -39,12 +40,13 @@ class Orders {
             return transaction.execute(status -> create(message));
         } catch (OutOfStock e) {
             return reject(message, "out_of_stock");
-        } catch (DataAccessException e) {
+        } catch (DataAccessException | TransactionException e) { // The latter comes from the commit.
             String state = e.getCause() instanceof SQLException cause ? String.valueOf(cause.getSQLState()) : "";
             return switch (state) {
                 case UNIQUE_VIOLATION -> resolveConflict(message, e);
                 // The trigger found an earlier claim. Rejecting changes nothing then, and returns that claim.
                 case Claim.EXCLUDED, Claim.OTHER_ORDER -> reject(message, state);
+                case Claim.SALE_IS_FULL -> reject(message, Claim.REASON_SALE_IS_FULL);
                 case Claim.RESERVATION_FIXED -> throw new IllegalStateException("never change a reservation_id", e);
                 default -> throw e;
             };
@@ -92,7 +94,7 @@ class Orders {
      * Decides from the orders what a unique violation means. The index name in the error cannot tell: a duplicate
      * violates several indexes, and a partitioned table reports the partition's.
      */
-    private Claim resolveConflict(OrderMessage message, DataAccessException violation) {
+    private Claim resolveConflict(OrderMessage message, RuntimeException violation) {
         List<String> existing = jdbc.queryForList(
                 "SELECT order_id FROM shop.orders WHERE reservation_id = ?", String.class, message.reservationId());
         if (!existing.isEmpty()) {
