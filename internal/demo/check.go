@@ -10,7 +10,7 @@ import (
 
 // Violation is a broken guarantee.
 type Violation struct {
-	Guarantee string `json:"promise"` // S1, S2, S4, L1, L2, stock, transfer, account
+	Guarantee string `json:"promise"` // S1, S2, S4, S5, L1, L2, stock, transfer, account
 	Scope     string `json:"scope"`   // tag; empty: the whole activity
 	Subject   string `json:"subject"` // a reservation or order id; empty: the scope
 	Message   string `json:"message"`
@@ -173,7 +173,7 @@ func (s *State) checkTransfers(atRest bool) []Violation {
 	return found
 }
 
-// checkOrders checks the shop's own sums, which hold at every moment.
+// checkOrders checks the quota and the shop's own sums, which hold at every moment.
 func (s *State) checkOrders() []Violation {
 	var found []Violation
 	brokenf := func(subject, format string, args ...any) {
@@ -196,8 +196,11 @@ func (s *State) checkOrders() []Violation {
 	if s.Sold != s.Active {
 		brokenf("", "shop.stock has sold %d, and there are %d active orders", s.Sold, s.Active)
 	}
-	if s.Active > s.Activity.Total || s.Sold > s.Total {
-		brokenf("", "oversold: %d orders for %d units", s.Active, s.Activity.Total)
+	if s.Sold > s.Total {
+		brokenf("", "oversold: shop.stock has sold %d of %d units", s.Sold, s.Total)
+	}
+	if s.Active > s.Activity.Total {
+		found = append(found, Violation{Guarantee: "S5", Message: fmt.Sprintf("%d active orders exceed the quota of %d", s.Active, s.Activity.Total)})
 	}
 	for _, stray := range s.Unregistered {
 		brokenf(stray, "belongs to no bucket of the activity")

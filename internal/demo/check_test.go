@@ -63,3 +63,19 @@ func TestForeignDirectoryIsLeftAlone(t *testing.T) {
 	}
 	wantFile(t, o.Dir+"/stack/precious")
 }
+
+func TestOrdersBeyondTheQuotaAreAViolationWhileTheShopHasGoods(t *testing.T) {
+	for orders, want := range map[int64]bool{10: false, 11: true} {
+		s := demo.State{Sold: orders, Active: orders, Total: 20}
+		s.Activity.Total = 10
+
+		found := false
+		for _, v := range s.Check(false, nil) {
+			found = found || v.Guarantee == "S5"
+		}
+
+		if found != want {
+			t.Errorf("%d orders for a quota of 10: violation %t", orders, found)
+		}
+	}
+}

@@ -190,6 +190,21 @@ func (p *play) createActivity(ctx context.Context) error {
 			return err
 		}
 	}
+
+	return p.stockBeyondQuota(ctx)
+}
+
+// stockBeyondQuota gives the shop twice the goods that it puts on sale, so only the quota keeps the sale to its units.
+func (p *play) stockBeyondQuota(ctx context.Context) error {
+	a := p.stage.activity
+	goods := 2 * a.Total
+	p.screen.sayf("the shop has %d units in stock, and a quota of %d for this sale", goods, a.Total)
+
+	_, err := p.stage.owner.Exec(ctx, `UPDATE shop.stock SET total = $1 WHERE activity_id = $2 AND sku_id = $3`, goods, a.ActivityID, a.SKUID)
+	if err != nil {
+		return fmt.Errorf("stock the shop: %w", err)
+	}
+
 	return nil
 }
 

@@ -92,8 +92,16 @@ func (p *play) collect(ctx context.Context) ([]string, error) {
 	return cancelled, err
 }
 
+// payLate refunds the payments for which the quota has no room. PostgreSQL leaves that decision to the shop.
 func (p *play) payLate(ctx context.Context, orders []string, when string) error {
-	accepted, err := p.cashier().Pay(ctx, orders)
+	s, err := p.snapshot(ctx)
+	if err != nil {
+		return err
+	}
+
+	room := max(s.Activity.Total-s.Active, 0)
+
+	accepted, err := p.cashier().Pay(ctx, orders[:min(len(orders), int(room))])
 	if err != nil || len(orders) == 0 {
 		return err
 	}
@@ -144,11 +152,11 @@ func (p *play) resell(ctx context.Context) error {
 	return p.watch(ctx, func(ctx context.Context, s *State) (bool, error) {
 		nobodyAsks := over(ended)
 		polls := still.see(s.summary())
-		if s.Paid == s.Total || polls >= p.patience() {
+		if s.Paid == s.Activity.Total || polls >= p.patience() {
 			stop()
 		}
 		_, err := p.collect(ctx)
-		return s.Paid == s.Total || nobodyAsks && s.Open() == 0 && polls > 0, err
+		return s.Paid == s.Activity.Total || (nobodyAsks && s.Open() == 0 && polls > 0), err
 	})
 }
 
@@ -171,16 +179,16 @@ func (p *Payments) finish(s *State) (found []Violation) {
 	if p.Returned > int64(p.Cancelled) {
 		found = append(found, Violation{Guarantee: "S2", Message: fmt.Sprintf("%d units were returned for %d cancellations", p.Returned, p.Cancelled)})
 	}
-	if p.Paid+p.OnSale != s.Total {
-		found = append(found, Violation{Guarantee: "L2", Message: fmt.Sprintf("of %d units, %d are paid for and %d on sale", s.Total, p.Paid, p.OnSale)})
+	if p.Paid+p.OnSale != s.Activity.Total {
+		found = append(found, Violation{Guarantee: "L2", Message: fmt.Sprintf("of %d units, %d are paid for and %d on sale", s.Activity.Total, p.Paid, p.OnSale)})
 	}
 	return found
 }
 
 func (p *play) paymentsPicture(s *State) picture {
-	paid := fmt.Sprintf("paid %d/%d", s.Paid, s.Total)
+	paid := fmt.Sprintf("paid %d/%d", s.Paid, s.Activity.Total)
 	rest := fmt.Sprintf("cancelled %d, returned %d, on sale %d", p.report.Payments.Cancelled, s.Returned(), s.Available())
-	return picture{line: paid + " | " + rest, title: paid + "  " + bar(int(s.Paid), int(s.Total)) + "  " + rest}
+	return picture{line: paid + " | " + rest, title: paid + "  " + bar(int(s.Paid), int(s.Activity.Total)) + "  " + rest}
 }
 
 func (r *Report) paymentsSection() section {
