@@ -50,6 +50,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 			keys = append(keys, examinePurchaseLimits(ctx, store, c.Returns.Enabled)...)
 			keys = append(keys, examineConsumerZone(ctx, store)...)
 			if !found.Settings.InRecovery {
+				keys = append(keys, examineQuota(ctx, store)...)
 				keys = append(keys, Authority(examineAuthority(ctx, c.Redis, store))...)
 			}
 		})

@@ -317,6 +317,22 @@ at least {n}: 至少 {n}
 have the consumer set the reservation id in the transaction that inserts the order (docs/adopt/adopting.md): 请让消费者在插入订单的同一事务中写入预占 ID（docs/adopt/adopting.md）
 'not counted: {why}': 未统计：{why}
 every order of a live activity has a reservation id: 保留期内活动的订单都有预占 ID
+PostgreSQL refuses orders beyond the quota of every registered sale: PostgreSQL 会拒绝所有已登记活动超出配额的订单
+'cannot tell whether quotas are enforced: {error}': 无法判断配额是否生效：{error}
+see the other PostgreSQL rows: 请查看 PostgreSQL 的其他检查项
+the trigger within_quota is missing or disabled, so a sale can exceed its quota after a Redis failover: 触发器 within_quota 缺失或已禁用，Redis 故障切换后活动可能超出配额
+? as {role}, run `ALTER TABLE seckill.reservation_claim ENABLE TRIGGER within_quota`. If it was dropped, create it as in migrations/schema.sql
+: 请以 {role} 的身份执行 `ALTER TABLE seckill.reservation_claim ENABLE TRIGGER within_quota`。如果它已被删除，请按 migrations/schema.sql 重新创建
+no quota is enforced until the daemon has compared the changed PostgreSQL with Redis: 守护进程将变更后的 PostgreSQL 与 Redis 核对完之前，配额不生效
+'follow the steps of the task postgres_changed: `reconciler task list`': 请按 postgres_changed 任务的步骤处理：`reconciler task list`
+? no quota is enforced, because {role} cannot count the orders in seckill.order_evidence, or PostgreSQL has just changed
+: 配额未生效：{role} 无法统计 seckill.order_evidence 中的订单，或 PostgreSQL 刚发生变更
+? resume the view if it is suspended, and let {role} read it and all that it uses. After a failover or restore, start the daemon
+: 如果视图已暂停，请恢复它，并允许 {role} 读取该视图及其用到的所有对象。故障切换或恢复之后，请启动守护进程
+'the quota is not enforced where PostgreSQL may have lost a stock adjustment: {versions}': 以下版本的库存增减可能已在 PostgreSQL 中丢失，配额不生效：{versions}
+run `reconciler reconcile`, and follow the steps of the task that it opens: 请执行 `reconciler reconcile`，并按它创建的任务的步骤处理
+'imported sales have no quota in PostgreSQL, so only Redis and your stock table limit them: {versions}': 导入的活动在 PostgreSQL 中没有配额，只受 Redis 和库存表的限制：{versions}
+'orders without a version are refused only when all live versions of their SKU are full together: {versions}': 没有版本号的订单只有在该 SKU 所有在售版本合计已满时才会被拒绝：{versions}
 no order that was released as deleted is hidden in an order table: 按已删除释放的订单都没有隐藏在订单表中
 '{table} is unreadable, so it may still have orders that were released as deleted ({n})': 无法读取 {table}，其中可能仍有按已删除释放的订单（{n} 笔）
 to enable this check, connect as {role} and run `{sql}`: 要启用此检查，请以 {role} 的身份连接并执行 `{sql}`

@@ -535,9 +535,9 @@ allocation_mismatch:
     zh: 各桶库存之和与总量不符
   means:
     en: >-
-      The buckets hold more or fewer units than were allocated to the version. A surplus can cause overselling; a
-      shortfall leaves units unsold.
-    zh: 各桶初始库存之和与该版本分配的总量不一致。多了可能超卖，少了则会少卖。
+      The buckets hold more or fewer units than were allocated to the version. With a surplus, buyers are queued and then
+      refused, or an imported sale is oversold. A shortfall leaves units unsold.
+    zh: 各桶初始库存之和与该版本分配的总量不一致。多了，用户会先排队再被拒单，导入的活动则可能超卖；少了则会少卖。
   pause_step: 1
   steps:
     - en: 'Pause the sale: `reconciler scope pause {version}`.'
@@ -832,7 +832,7 @@ sold_mismatch/below:
     en: The shop counts fewer sold units than orders
     zh: 商城已售计数少于订单数
   means:
-    en: Either shipping lowers the counter, or some orders did not deduct stock. In the second case, the shop's own stock check would allow too many orders.
+    en: Either shipping lowers the counter, or some orders did not deduct stock. In the second case, the shop's own stock check can sell goods that are gone.
     zh: 可能是发货调低了计数，也可能有订单没有扣减库存。若是后者，商城自身的防超卖校验会多放行。
   steps:
     - en: >-
@@ -877,8 +877,8 @@ offers_too_many:
   means:
     en: >-
       The shop's stock was lowered, or regular orders took units without going through Redis, and the daemon may not withhold so many
-      without an approval. Buyers keep being queued for the missing units and then rejected. A shop without its own stock check will oversell.
-    zh: 有人调低了商城的库存总量，或绕过 Redis 卖出了商品，而守护进程未经批准不能扣留这么多件。抢到这些库存的用户会先看到排队中，随后被拒绝，并且不断重复。商城若没有自己的库存校验，就会超卖。
+      without an approval. Buyers keep being queued for the missing units and then rejected. The quota does not protect these goods, so a shop without its own stock check will oversell.
+    zh: 有人调低了商城的库存总量，或绕过 Redis 卖出了商品，而守护进程未经批准不能扣留这么多件。抢到这些库存的用户会先看到排队中，随后被拒绝，并且不断重复。配额保护不了这些商品，商城若没有自己的库存校验，就会超卖。
   steps:
     - en: >-
         If shipping lowers `total` and `sold` in your stock view, make sure that `seckill.order_evidence` calls shipped orders active,

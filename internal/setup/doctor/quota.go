@@ -1,0 +1,70 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/reservation"
+)
+
+func examineQuota(ctx context.Context, store *pgstore.Store) []Row {
+	return Quota(store.ExamineQuota(ctx))
+}
+
+// Quota says where PostgreSQL does not enforce the quota. What follows from the shop's own design is only a note.
+func Quota(c pgstore.QuotaCoverage, err error) []Row {
+	const check = "quota"
+
+	r := &rows{area: AreaPostgres}
+
+	switch {
+	case err != nil:
+		r.failedQuery(check, err, "cannot tell whether quotas are enforced: ", "see the other PostgreSQL rows")
+		return r.list
+	case !c.TriggerEnabled:
+		r.add(check, Broken, "the trigger within_quota is missing or disabled, so a sale can exceed its quota after a Redis failover",
+			fmt.Sprintf("as %s, run `ALTER TABLE seckill.reservation_claim ENABLE TRIGGER within_quota`. If it was dropped, create it as in migrations/schema.sql", c.Owner))
+	case c.ServerChanged:
+		r.add(check, Warning, "no quota is enforced until the daemon has compared the changed PostgreSQL with Redis",
+			"follow the steps of the task postgres_changed: `reconciler task list`")
+	case c.Uncounted:
+		r.add(check, Warning, fmt.Sprintf("no quota is enforced, because %s cannot count the orders in seckill.order_evidence, or PostgreSQL has just changed", c.Owner),
+			fmt.Sprintf("resume the view if it is suspended, and let %s read it and all that it uses. After a failover or restore, start the daemon", c.Owner))
+	}
+
+	if len(c.Unknown) > 0 {
+		r.add(check, Warning, "the quota is not enforced where PostgreSQL may have lost a stock adjustment: "+someVersions(c.Unknown),
+			"run `reconciler reconcile`, and follow the steps of the task that it opens")
+	}
+
+	if len(c.Imported) > 0 {
+		r.note(check, "imported sales have no quota in PostgreSQL, so only Redis and your stock table limit them: "+someVersions(c.Imported))
+	}
+
+	if len(c.Pooled) > 0 {
+		r.note(check, "orders without a version are refused only when all live versions of their SKU are full together: "+someVersions(c.Pooled))
+	}
+
+	if len(r.list) == 0 {
+		r.ok(check, "PostgreSQL refuses orders beyond the quota of every registered sale")
+	}
+
+	return r.list
+}
+
+func someVersions(versions []reservation.VersionID) string {
+	const named = 5
+
+	var names []string
+	for _, v := range versions[:min(len(versions), named)] {
+		names = append(names, v.String())
+	}
+
+	if len(versions) > named {
+		names = append(names, fmt.Sprintf("… (%d)", len(versions)))
+	}
+
+	return strings.Join(names, ", ")
+}
