@@ -9,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/daemon/notify"
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -33,8 +34,14 @@ func (d *Daemon) newNotifier(ctx context.Context) (_ *notify.Notifier, err error
 	}
 	return notify.NewNotifier(notify.NotifierOptions{
 		Config: c, Read: d.StatusSummary, MayNotify: d.heldLast.Load, Log: d.log, Answered: d.metrics.NotificationAnswered,
-		Record: d.Postgres.RecordIncident, SalesAreOver: d.salesAreOver,
+		Record: d.Postgres.RecordIncident, EndedWaits: d.endedWaits, SalesAreOver: d.salesAreOver,
 	}), nil
+}
+
+func (d *Daemon) endedWaits(ctx context.Context, since time.Time) ([]inspect.EndedWait, error) {
+	yielding := (&redisstore.Work{Yields: true, Limit: earlyRecoveryYield}).In(ctx)
+
+	return inspect.ReadEndedWaits(yielding, d.Postgres, d.Redis, since)
 }
 
 func (d *Daemon) salesAreOver(ctx context.Context) bool {

@@ -17,6 +17,7 @@ const maxUnsaved = 1000
 type history struct {
 	current map[subject]*episode
 	unsaved []*episode // the oldest first
+	over    []episode  // whose buyers are to be counted from the orders
 
 	// The last polls that found an incident with waiting buyers, and one with another symptom, which is about stock.
 	buyersSeenAt, stockSeenAt time.Time
@@ -130,6 +131,7 @@ func (h *history) observe(began time.Time, r reading, notified state) {
 		h.enqueue(e)
 		if e.misses >= pollsToResolve {
 			delete(h.current, key)
+			h.noteOver(e)
 		}
 	}
 

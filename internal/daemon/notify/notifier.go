@@ -39,6 +39,8 @@ type NotifierOptions struct {
 	Answered func(channel, result string)
 	// Record stores an incident for the timeline.
 	Record func(context.Context, pgstore.Incident) error
+	// EndedWaits reads the buyers' waits that have ended since a time. Without it, incidents keep the figures of the polls.
+	EndedWaits func(ctx context.Context, since time.Time) ([]inspect.EndedWait, error)
 	// SalesAreOver reports whether every registered sale is known to have ended. Only a notifier without channels asks.
 	SalesAreOver func(context.Context) bool
 }
@@ -74,6 +76,10 @@ func (c *Notifier) Run(ctx context.Context) {
 		polled[i] = make(chan struct{}, 1)
 		running.Go(func() { c.serve(ctx, ch, polled[i]) })
 	}
+	finalCounts := make(chan finalCount, waitingFinalCounts)
+	if c.o.EndedWaits != nil {
+		running.Go(func() { c.countFinally(ctx, finalCounts) })
+	}
 	w := watcher{every: c.o.Config.Notify.Every, incidents: map[string]*incident{}}
 	warned := &rate.Sometimes{Interval: warnInterval}
 	repeat(ctx, c.o.Config.Notify.Every, func() {
@@ -105,6 +111,7 @@ func (c *Notifier) Run(ctx context.Context) {
 		}
 		if !postgresDown {
 			c.record(ctx, warned)
+			c.history.handOver(finalCounts)
 		}
 		if w.idle() { // with thousands of sales a poll is slow, and should take a tenth of the time
 			sleep(ctx, min(9*time.Since(began), maxPollInterval)-c.o.Config.Notify.Every)

@@ -29,6 +29,7 @@ type Impact struct {
 	Buyers      int // who wait
 	LongestWait time.Duration
 	MayBeOver   bool // some of those buyers may have been rejected
+	Queued      bool // some wait for their consumer group, and so does everybody who comes after them
 }
 
 // Plus adds the impact on other sales.
@@ -43,7 +44,7 @@ func (i Impact) Plus(other Impact) Impact {
 func (i Impact) Worst(other Impact) Impact {
 	return Impact{
 		Lasted: max(i.Lasted, other.Lasted), Buyers: max(i.Buyers, other.Buyers),
-		LongestWait: max(i.LongestWait, other.LongestWait), MayBeOver: i.MayBeOver || other.MayBeOver,
+		LongestWait: max(i.LongestWait, other.LongestWait), MayBeOver: i.MayBeOver || other.MayBeOver, Queued: i.Queued || other.Queued,
 	}
 }
 
@@ -72,7 +73,9 @@ func (m impacts) plus(other impacts) impacts {
 }
 
 func impactOfWait(w worker.Wait) impacts {
-	return impacts{w.Sale.ActivityID: {Lasted: w.Longest, Buyers: w.Buyers, LongestWait: w.Longest, MayBeOver: w.Cause == worker.WaitUnknown}}
+	return impacts{w.Sale.ActivityID: {
+		Lasted: w.Longest, Buyers: w.Buyers, LongestWait: w.Longest, MayBeOver: w.Cause == worker.WaitUnknown, Queued: w.Cause == worker.WaitQueued,
+	}}
 }
 
 // withNewcomers adds the buyers who came too recently for the daemon to count them. While a group has no members, every

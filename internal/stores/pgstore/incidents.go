@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
 )
 
 const (
@@ -97,4 +98,29 @@ func scanIncident(row pgx.CollectableRow) (i Incident, _ error) {
 	err := row.Scan(&i.Problem, &i.ActivityID, &i.Title.EN, &i.Title.ZH, &i.StartedAt, &i.SeenAt, &i.Ended, &i.Intermittent)
 
 	return i, err
+}
+
+// Answered is a reservation with an order or a refusal, and the time of its claim.
+type Answered struct {
+	reservation.Ref
+
+	At time.Time
+}
+
+// AnsweredSince lists the first limit ORDER and REJECTED claims since a time. One that names no version or bucket is
+// listed for each live bucket that it may be of.
+func (s *Store) AnsweredSince(ctx context.Context, since time.Time, limit int) ([]Answered, error) {
+	claims := forBothAnswers(func(outcome string) string {
+		return `SELECT * FROM seckill.reservation_claim WHERE outcome = ` + outcome + ` AND claimed_at >= $1 ORDER BY claimed_at LIMIT $2`
+	})
+
+	return collect(ctx, s, "list the answers since an incident began", func(row pgx.CollectableRow) (a Answered, _ error) {
+		err := row.Scan(&a.Scope.ActivityID, &a.Scope.SKUID, &a.Scope.Version, &a.Scope.Bucket, &a.ID, &a.At)
+
+		return a, err
+	}, `SELECT s.activity_id, s.sku_id, s.activity_version, s.bucket_id, c.reservation_id, c.claimed_at
+		FROM (`+claims+`) AS c JOIN seckill.scope AS s USING (activity_id, sku_id)
+		WHERE s.retention_until > now() AND s.activity_version = coalesce(c.activity_version, s.activity_version)
+		  AND s.bucket_id = coalesce(c.bucket_id, s.bucket_id)
+		ORDER BY c.claimed_at LIMIT $2`, since, limit)
 }

@@ -138,7 +138,7 @@ var free = []string{
 	// Checks of the fence, clocks and orders.
 	"ColumnsInAnUnsetZone", "DaemonFences", "Examine", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
 	"LiftChanged", "HasVersionlessClaims", "AfterVersionlessClaims", "OrderPage", "OrderRows", "OrderRowsOfAll", "OrdersWithoutReservation", "Records",
-	"AnswersIn", "CountAnswers", "DifferenceOfAllRounds",
+	"AnsweredSince", "AnswersIn", "CountAnswers", "DifferenceOfAllRounds",
 
 	// The registry of activities and scopes, which an operator changes.
 	"BeginRoll", "CallOffRolls", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessors", "Reschedule", "RegisterVersion", "SKUs",
