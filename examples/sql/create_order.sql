@@ -3,7 +3,7 @@ DECLARE
     activity bigint := message ->> 'activity_id';
     sku      bigint := message ->> 'sku_id';
     buyer    bigint := message ->> 'user_id';
-    free     bigint;
+    units    bigint;
 BEGIN
     -- If an order needs more of the buyer's data, reject a buyer who lacks it:
     -- IF NOT EXISTS (SELECT FROM addresses WHERE user_id = buyer) THEN
@@ -18,10 +18,12 @@ BEGIN
         PERFORM seckill.refuse('already_ordered');
     END IF;
 
-    UPDATE stock SET sold = sold + 1 WHERE activity_id = activity AND sku_id = sku AND sold < total;
+    -- STRICT makes a missing row an error, so that the message is retried.
+    UPDATE sale_items SET sold = sold + 1 WHERE activity_id = activity AND sku_id = sku RETURNING sold INTO STRICT units;
+
+    UPDATE warehouse SET available = available - 1 WHERE sku_id = sku AND available > 0;
     IF NOT FOUND THEN
-        -- STRICT makes a missing row an error, so that the message is retried.
-        SELECT total - sold INTO STRICT free FROM stock WHERE activity_id = activity AND sku_id = sku;
+        SELECT available INTO STRICT units FROM warehouse WHERE sku_id = sku;
         PERFORM seckill.refuse('out_of_stock');
     END IF;
 END $$;

@@ -44,7 +44,7 @@ GRANT ALL ON orders, stock, orders_id_seq TO PUBLIC`
 const ordersSQL = `SELECT reservation_id, id AS order_id, request_id, activity_id, sku_id, user_id, created_at, activity_version,
 	NULL::bigint AS bucket_id, status <> 'cancelled' AS active FROM orders WHERE reservation_id IS NOT NULL`
 
-// shop has the guide's tables and function, and the consumer.yaml of `adopt plan --consumer`.
+// shop has a stock row per sale, an order function, and the consumer.yaml of `adopt plan --consumer`.
 type shop struct {
 	t        *testing.T
 	stack    *devstack.Stack
@@ -85,7 +85,7 @@ func openShop(t *testing.T, stack *devstack.Stack) *shop {
 		s.set(timeout + "_TIMEOUT=" + stacktest.Patience.String())
 	}
 
-	function, err := os.ReadFile("../../examples/sql/create_order.sql")
+	function, err := os.ReadFile("testdata/create_order.sql")
 	must(t, err)
 	s.exec(tablesSQL)
 	s.exec(string(function))

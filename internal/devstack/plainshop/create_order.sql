@@ -1,4 +1,4 @@
--- The function of examples/sql/create_order.sql, for tables without the version column.
+-- An order function for a stock row per sale, and orders without the version column.
 CREATE FUNCTION create_order(message jsonb) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     activity bigint := message ->> 'activity_id';

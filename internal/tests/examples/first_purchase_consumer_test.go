@@ -25,7 +25,8 @@ GRANT SELECT, INSERT ON orders TO shop_app;
 GRANT SELECT ON orders TO seckill_owner;
 SELECT seckill.install_order_fence('public.orders', 'reservation_id', 'id');
 
-INSERT INTO stock VALUES (7, 1, 1), (7, 2, 9), (7, 3, 9);
+INSERT INTO warehouse VALUES (1, 1), (2, 9), (3, 9);
+INSERT INTO sale_items SELECT 7, sku_id, 9 FROM generate_series(1, 4) AS sku_id;
 INSERT INTO orders (activity_id, sku_id, user_id, status, reservation_id)
     VALUES (7, 2, 2, 'cancelled', 'cancelled'), (7, 2, 3, 'paid', NULL), (7, 3, 4, 'paid', NULL);
 SELECT seckill.reject_reservation('released', 'earlier')`
@@ -39,7 +40,7 @@ func (r *reader) tryConsumersRule() {
 	lock := must(r.db.Begin(r.t.Context()))
 	defer lock.Rollback(r.t.Context())
 
-	saletest.Exec(r.t, lock, `SELECT FROM stock FOR UPDATE`)
+	saletest.Exec(r.t, lock, `SELECT FROM warehouse FOR UPDATE`)
 	r.send(slices.Repeat([]rocketmq.Outgoing{orderMessage("twice", 1, "1")}, 3)...)
 	r.await("concurrent deliveries", func() bool {
 		return r.count("pg_stat_activity WHERE usename = 'shop_app' AND wait_event_type = 'Lock'") >= 2
@@ -54,13 +55,13 @@ func (r *reader) tryConsumersRule() {
 		r.await("a count of "+label, func() bool { return counted.MatchString(r.enter("curl -s http://" + r.consumer + "/metrics")) })
 	}
 
-	saletest.Exec(r.t, r.db, `DROP INDEX unrelated; INSERT INTO stock VALUES (7, 4, 9)`)
+	saletest.Exec(r.t, r.db, `DROP INDEX unrelated; INSERT INTO warehouse VALUES (4, 9)`)
 	r.await("RocketMQ's retries", func() bool { return r.count("orders WHERE reservation_id IN ('index', 'row')") == 2 })
 
 	got := saletest.Column[string](r.t, r.db, `
 		SELECT 'ordered ' || reservation_id FROM orders WHERE status = 'new'
 		UNION ALL SELECT format('refused %s: %s', reservation_id, reason) FROM seckill.reservation_claim WHERE outcome = 'REJECTED'
-		UNION ALL SELECT 'sold ' || sum(sold) FROM stock WHERE activity_id = 7
+		UNION ALL SELECT 'sold ' || sum(sold) FROM sale_items WHERE activity_id = 7
 		ORDER BY 1`)
 	want := []string{
 		"ordered index", "ordered row", "ordered twice",

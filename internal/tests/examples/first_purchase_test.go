@@ -25,25 +25,33 @@ func TestSlowFirstPurchase(t *testing.T) {
 	t.Parallel()
 
 	r := newReader(t)
-	steps := r.readGuide()
+	steps := r.readPage("first-purchase.md")
 
 	// The first step makes a shop that has not begun the migration. `check` sends it to the guide.
 	r.followAll(steps[:1])
 	r.followAll([]step{{
 		command: `reconciler check --redis "$REDIS" --postgres "$ADMIN_URL" --rocketmq "$NAME_SERVER" || echo status $?`,
-		output:  "…\n…docs/adopt/plain-counter.md…\n…\nstatus 3\n",
+		output:  "…\n…docs/adopt/first-purchase.md…\n…\nstatus 3\n",
 	}})
 	r.followAll(steps[1:])
 
 	r.db = saletest.Pool(t, r.stack.PostgresURL("shop", "postgres"))
 	orders := saletest.Column[string](t, r.db, `SELECT user_id || ' ' || status FROM orders ORDER BY id`)
-	if !slices.Equal(orders, []string{"501 cancelled", "502 cancelled", "501 new", "503 new"}) || r.count("stock WHERE sold = 2") != 1 {
-		t.Fatalf("the guide ends with the orders %q, of which stock must count two", orders)
+	if !slices.Equal(orders, []string{"501 cancelled", "502 cancelled", "501 new"}) || r.count("sale_items, warehouse WHERE sold = 1 AND available = 499") != 1 {
+		t.Fatalf("the guide ends with the orders %q, of which both stock tables must count one", orders)
+	}
+	if r.count("seckill.order_evidence WHERE NOT paid") != int64(len(orders)) {
+		t.Error("the order view lacks the guide's paid column")
 	}
 
-	if r.count("seckill.scope WHERE activity_id = '10002'") != 1 {
+	// These pages continue the guide.
+	r.followAll(r.readPage("../operate/scopes.md"))
+	if r.count("seckill.scope WHERE activity_id = '10004'") != 1 {
 		t.Error("the admin backend's call has created no sale")
 	}
+
+	r.followAll(r.readPage("../operate/stock.md"))
+	r.followAll([]step{{command: `ask availability '{"activity_id": 10001, "sku_ids": [88001]}'`, output: `{…"available":31}]}`}})
 
 	r.tryConsumersRule()
 	r.tryMissingAddress()
@@ -122,13 +130,12 @@ func (r *reader) exportSettings() string {
 	return "export " + strings.Join(settings, " ")
 }
 
-// readGuide returns the guide's steps, with the test's topic and settings.
-func (r *reader) readGuide() (steps []step) {
+// readPage returns the steps of a page, with the test's topic and settings.
+func (r *reader) readPage(page string) (steps []step) {
 	changeToken, hashed := admin.NewToken()
 	local := strings.NewReplacer(
 		"make up && . .run/env", ". .run/env; RECONCILER_REDIS_ADDRS="+r.stack.Redis().Addr(), // the file names the shared cluster
-		"cd adoption\n", "cd adoption\n"+r.exportSettings()+" RECONCILER_ADMIN_CHANGE_TOKEN_SHA256="+hashed.String()+"\n",
-		"$CHANGE_TOKEN", changeToken,
+		"cd adoption\n", "cd adoption\n"+r.exportSettings()+" RECONCILER_ADMIN_CHANGE_TOKEN_SHA256="+hashed.String()+" CHANGE_TOKEN="+changeToken+"\n",
 		"DefaultCluster", "devstack",
 		"seckill-order", r.topic,
 		"127.0.0.1:8642", r.console,
@@ -139,7 +146,7 @@ func (r *reader) readGuide() (steps []step) {
 		"127.0.0.1:8649", stacktest.DeadAddr(r.t),
 	)
 
-	for _, s := range snippetsOf(r.t, "first-purchase.md") {
+	for _, s := range snippetsOf(r.t, page) {
 		switch {
 		case s.File != "":
 			steps = append(steps, step{command: fmt.Sprintf("cat >%s <<'SAVED'\n%sSAVED", s.File, s.Text)})
@@ -148,7 +155,7 @@ func (r *reader) readGuide() (steps []step) {
 		case s.Language == "text":
 			steps[len(steps)-1].output = local.Replace(s.Text)
 		default:
-			r.t.Fatalf("the guide does not say what to do with:\n%s", s.Text)
+			r.t.Fatalf("%s does not say what to do with:\n%s", page, s.Text)
 		}
 	}
 

@@ -33,10 +33,10 @@ func TestTheReadmeHasTheSameSaleInBothLanguages(t *testing.T) {
 	}
 }
 
-func TestTheReadmeShowsARealReport(t *testing.T) {
+func TestTheConceptsShowARealReport(t *testing.T) {
 	report := readText(t, repository+"reconcile/render/testdata/consistent.table")
 
-	for _, page := range []string{repository + "README.md", repository + "README.zh-CN.md"} {
+	for _, page := range []string{repository + "docs/learn/concepts.md", repository + "docs/learn/concepts.zh-CN.md"} {
 		if !strings.Contains(readText(t, page), "\n"+report+"```") {
 			t.Errorf("%s must show this report:\n%s", page, report)
 		}

@@ -33,9 +33,9 @@ func TestSlowSpringShop(t *testing.T) {
 
 	r := newReader(t)
 	r.run("mvn", "-q", "-B", "-f", examplesDir+"spring", "package")
-	r.followAll(r.readGuide()[:1])
+	r.followAll(r.readPage("first-purchase.md")[:1])
 	r.db = saletest.Pool(t, r.stack.PostgresURL("shop", "postgres"))
-	saletest.Exec(t, r.db, `DROP TABLE orders, stock; GRANT CREATE ON SCHEMA public TO shop_app`)
+	saletest.Exec(t, r.db, `DROP TABLE orders, warehouse, sale_items; GRANT CREATE ON SCHEMA public TO shop_app`)
 
 	topic, group := stacktest.Topic(t, r.stack, 2)
 	r.topic = topic

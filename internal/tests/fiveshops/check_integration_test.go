@@ -102,7 +102,7 @@ func TestCheckSaysWhatItTried(t *testing.T) {
 		return said
 	}
 	s.wantSaid(refusal(3), "Redis holds none of", "--orders FILE")
-	s.wantSaid(refusal(3, "--activity", "other"), "no key "+string(s.keys)+"{a:other:", "the data contract", "Coming from a plain counter")
+	s.wantSaid(refusal(3, "--activity", "other"), "no key "+string(s.keys)+"{a:other:", "the data contract", "Your first purchase")
 	s.sell(6)
 	s.wantSaid(refusal(1, "--cancelled", "state=40"), "no such column", "status: 10 (6), 20 (0), 30 (0)")
 	for query, want := range map[string]string{

@@ -275,8 +275,8 @@ recount.sibling_lost:
 recount.too_many:
   en: >-
     with {n} units here, the buckets would have {sum} of the {allocated} that were allocated: a transfer's row may be
-    lost, see `docs/operate/stock.md#rules-for-transfers`
-  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/operate/stock.md#rules-for-transfers`
+    lost, see `docs/reference/sales.md#transfers-between-buckets`
+  zh: 该桶按 {n} 件计，各桶合计将达 {sum} 件，超过分配的 {allocated} 件：可能丢失了调拨记录，参见 `docs/reference/sales.md#transfers-between-buckets`
 recount.blocked:
   en: '`{check}` of `{id}` must be repaired first. {step}'
   zh: 须先处理 `{id}` 的 `{check}`。{step}
@@ -481,10 +481,10 @@ check.no_sale:
   en: >-
     no key {key} is in database {db} of Redis. If your sales are elsewhere, set RECONCILER_REDIS_KEY_PREFIX or
     RECONCILER_REDIS_DB. Or your gateway does not follow the data contract: stock in a plain key cannot be checked or
-    repaired. See "Coming from a plain counter", docs/adopt/plain-counter.md
+    repaired. See "Your first purchase", docs/adopt/first-purchase.md
   zh: >-
     Redis 的数据库 {db} 中没有键 {key}。如果秒杀在别处，请设置 RECONCILER_REDIS_KEY_PREFIX 或 RECONCILER_REDIS_DB。
-    也可能是网关没有遵守数据约定：用普通键计数的库存无法检查或修复。参见 `Coming from a plain counter`（docs/adopt/plain-counter.md）
+    也可能是网关没有遵守数据约定：用普通键计数的库存无法检查或修复。参见《完成第一笔购买》（docs/adopt/first-purchase.zh-CN.md）
 check.statuses_unread:
   en: 'The columns that may be the status could not be read: {why}'
   zh: 无法读取可能表示订单状态的列：{why}

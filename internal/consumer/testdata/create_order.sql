@@ -1,0 +1,27 @@
+CREATE OR REPLACE FUNCTION create_order(message jsonb) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+    activity bigint := message ->> 'activity_id';
+    sku      bigint := message ->> 'sku_id';
+    buyer    bigint := message ->> 'user_id';
+    free     bigint;
+BEGIN
+    -- If an order needs more of the buyer's data, reject a buyer who lacks it:
+    -- IF NOT EXISTS (SELECT FROM addresses WHERE user_id = buyer) THEN
+    --     PERFORM seckill.refuse('no_address');
+    -- END IF;
+
+    INSERT INTO orders (activity_id, sku_id, user_id, reservation_id, request_id, activity_version)
+    VALUES (activity, sku, buyer, message ->> 'reservation_id',
+            message ->> 'request_id', (message ->> 'activity_version')::bigint)
+    ON CONFLICT (activity_id, sku_id, user_id) WHERE status <> 'cancelled' AND reservation_id IS NOT NULL DO NOTHING;
+    IF NOT FOUND THEN
+        PERFORM seckill.refuse('already_ordered');
+    END IF;
+
+    UPDATE stock SET sold = sold + 1 WHERE activity_id = activity AND sku_id = sku AND sold < total;
+    IF NOT FOUND THEN
+        -- STRICT makes a missing row an error, so that the message is retried.
+        SELECT total - sold INTO STRICT free FROM stock WHERE activity_id = activity AND sku_id = sku;
+        PERFORM seckill.refuse('out_of_stock');
+    END IF;
+END $$;
