@@ -1,4 +1,4 @@
-# A local trial of the reconciler and the services it needs:
+# A local trial of the reconciler and the services it needs. No test has run its images.
 #
 #   docker compose -f deploy/compose.yaml run --rm --build --no-deps reconciler config token
 #   export RECONCILER_ADMIN_CHANGE_TOKEN_SHA256=…            # the hash that it printed

@@ -25,9 +25,15 @@ the demo exits.
 
 It requires Linux, and uses Redis, PostgreSQL, Java and Maven from the PATH. It installs
 missing ones with apt-get, or prints a micromamba command that installs them without root.
+On a terminal it asks before it runs sudo. It starts no system service, and downloads
+RocketMQ. "make up" and "make test" get their servers in the same way.
+
 The services listen on 127.0.0.1, except for the broker's replication port. RocketMQ
 always opens that port on all interfaces, so anyone who can reach it can read the demo's
 messages.
+
+The last lines say KEPT, BROKEN with each violated guarantee, or INCOMPLETE if the demo
+failed before its audit. In a checkout, pass flags as in make demo DEMOFLAGS=--verbose.
 
 Exit status: 0 all guarantees held, 2 a guarantee was violated, 1 the demo itself failed.`,
 		Example: "  reconciler demo\n  reconciler demo --users 3000 --units 1000 --seed 7",

@@ -124,6 +124,14 @@ func newScopeList(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the registered buckets and whether they are on sale",
+		Long: `The SALE column shows each bucket as buyers see it. These values mean trouble:
+
+  not opened          its creation or roll did not finish: rerun that
+  not current         gateways sell another version
+  no current version  the activity's current_version key is missing
+  writes refused      Redis rejects reservations
+  unknown             Redis did not respond
+  damaged             keys are missing, or the counters are inconsistent`,
 		Example: `  reconciler scope list
   reconciler scope list --activity 10001 --output json`,
 		Args: args(),

@@ -34,10 +34,22 @@ and otherwise changes nothing: it never refills a bucket or moves the times. It 
 a value differs, or if the sale has ended or is closed. To change a campaign before it
 starts, use "scope replace".
 
-The new version replaces the current one immediately. It is refused if a running sale
-would stop and the new one would not be on sale. On a terminal, the command asks you to
-confirm replacing a running sale, past dates, and a skipped or lower version number; in a
-script it continues.
+To add a SKU to a campaign, give it the current version. The daemon restores the
+current_version key if Redis loses it. Nothing is written if a bucket of a listed SKU is
+unreadable, lost or abandoned, if your stock view spells an id differently, or if the
+gateway service rejects one; that is only a warning if the service has never reported.
+With the reference schema, it also adds the row to shop.stock.
+
+A new version replaces the current one immediately and permanently, even if it starts
+tomorrow. So without --force it is refused if:
+
+  - a running sale would stop, and the new one would not be on sale
+  - this database has not registered the current version, which may be another environment's
+  - another running or upcoming SKU would lack the new version. If that SKU and the replaced
+    one are both running, or both upcoming, it only prompts
+
+On a terminal, the command asks you to confirm replacing a running sale, past dates, and a
+skipped or lower version number; in a script it continues.
 
 With --file it creates every version in a YAML file of up to 2 MiB, whose keys are the
 flag names:
@@ -76,8 +88,16 @@ that it lacks is removed. --version names the version to replace; the list becom
 next one, and the old one is closed. Pauses and holds carry over.
 
 It changes nothing if the current version already has this list. It fails if --version is
-outdated, if the campaign was imported or has a reservation, or within a minute of its
-earliest start. Rerunning completes an interrupted run. On a terminal it prompts.`,
+outdated, if the campaign was imported, rolled or has a reservation, or within a minute of
+its earliest start. On a terminal it prompts. Stock adjustments do not carry over. Give the
+new version its rows if your stock table has one per version, and add it to any listed
+catalog of your gateways.
+
+An interrupted run leaves the campaign paused. Rerunning completes it, also after the
+start, and "scope resume" calls it off. A version that was called off stays registered as
+closed. A stock view with one row per SKU then shows the row under that version, so the
+selling one's stock is not compared until you replace or roll the campaign. If a Redis
+failover loses the new version, rebuild it like any lost sale.`,
 		Example: `  reconciler scope replace --file skus.csv --activity 10001 --version 1 \
       --starts 2026-11-18T00:00:00Z --ends 2026-11-18T02:00:00Z --dry-run
   reconciler scope replace --file sale.yaml`,

@@ -71,7 +71,11 @@ func newScopeResume(a *app) *cobra.Command {
 		Short: "Resume a paused sale or a whole activity",
 		Long: `Without --sku it undoes only the activity-wide pause: individually paused SKUs stay paused
 and are listed. If the activity was never paused as a whole, it resumes every SKU. To
-resume a sale that a roll paused, pass both --sku and --version. This aborts its roll.`,
+resume a sale that a roll paused, pass both --sku and --version. This aborts its roll.
+
+With one --sku and --version, it changes nothing while a bucket is unreachable: select the
+others with --bucket. If it skips a lost bucket, it resumes the others and exits with 1,
+where the API answers 200. Run it again after the rebuild, which keeps that bucket's pause.`,
 		Example: `  reconciler scope resume --activity 10001
   reconciler scope resume --activity 10001 --sku 88001 --version 7`,
 		Args: args(),
@@ -95,7 +99,9 @@ until the retention ends. If Redis has lost a bucket's meta or stock key, closin
 that bucket: the daemon stops managing it and opens no more tasks for it.
 
 If a Redis node is down, closing an activity closes what it can reach and exits with 3.
-Run it again when the node is back, or that node's buckets will sell again.
+Run it again when the node is back, or that node's buckets will sell again. So does --lost,
+where the API answers 200. Otherwise, one --sku and --version changes nothing while a bucket
+is unreachable: select the others with --bucket.
 
 On a terminal it prompts before closing a running sale. For several SKUs it always needs
 confirmation, so scripts must pass --yes.`,

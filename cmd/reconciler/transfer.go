@@ -61,9 +61,10 @@ cancelled.
 
 Both buckets must be ACTIVE or PAUSED and not held, and the version's counters must add
 up. CLOSED buckets move units only to cover a deficit in the destination bucket. A bucket
-that has lost reservations cannot be a source, because they need its units. With the
-setting mode: observe the command only validates. It is refused while the mode is switched
-to observe.
+that has lost reservations cannot be a source, because they need its units, nor can one
+whose units may belong to orders without a version. A bucket allows 1,000 transfers and
+stock adjustments. With the setting mode: observe the command only validates. It is
+refused while the mode is switched to observe.
 
 Exit status: 0 recorded (completed, with --wait); 1 refused or cancelled; 3 a dependency
 is unreachable, or the transfer has not finished yet.`,

@@ -1,4 +1,4 @@
-// Package transfer moves units between the buckets of one version. See docs/operate/stock.md#transfers-between-buckets.
+// Package transfer moves units between the buckets of one version. See docs/reference/sales.md#transfers-between-buckets.
 //
 // # Markers
 //

@@ -10,7 +10,7 @@ imagePullSecrets: []
 # One replica is the leader. The others are standbys, which also serve the console.
 replicas: 2
 
-# The content of config.yaml, without secrets. A change triggers a rolling restart.
+# The content of config.yaml, without secrets. A change triggers a rolling restart. Quote ids longer than 15 digits, or Helm rounds them.
 # The chart sets admin.listen and admin.allow_remote, and adds the Service's names to admin.allowed_hosts.
 settings: {}
 
@@ -19,11 +19,13 @@ env: {}
 envFrom: []
 
 # An existing Secret. Each key is named after its setting and mounted as a file.
+# The pods restart until the login in postgres.url has the role seckill_daemon.
 secret:
   name: reconciler
   settings: [postgres.url]
 
 # Runs `reconciler migrate up` before each install and upgrade. If it fails, running pods are unchanged.
+# If it names a daemon that is too old for the new schema, scale the Deployment to zero and upgrade again.
 migration:
   enabled: true
   # A Secret with the key postgres.migrate_url: the schema owner's login. The daemon's pods never receive it.
@@ -32,7 +34,8 @@ migration:
   withReference: false
 
 # A kubernetes.io/tls Secret, to terminate TLS in the daemon. Certificate renewal needs no restart.
-# Tokens need either this or settings.admin.trusted_proxy.
+# Tokens need either this or settings.admin.trusted_proxy. If its addresses cover the pod network, any pod can impersonate
+# any user, so add a NetworkPolicy that admits only the Ingress and Prometheus.
 tls:
   secretName: ""
 
@@ -86,7 +89,7 @@ gateway:
   # Must exceed gateway.shutdown_delay plus run.stop_timeout.
   terminationGracePeriodSeconds: 30
 
-# The built-in order consumer, `reconciler consume`.
+# The built-in order consumer, `reconciler consume`. A rollout stops the old pods first, so orders wait until the new ones run.
 consumer:
   enabled: false
   replicas: 2

@@ -21,6 +21,17 @@ const longestTrip = time.Millisecond
 // A Limiter keeps a process from getting in the buyers' way. It cuts pipelines into short round trips, and gives
 // them only a share of the time of a node on which buyers are busy. Work that yields gets less while it makes
 // commands queue up there. It is safe for concurrent use.
+//
+// The least share of a congested node depends on the [Work]:
+//
+//	expired reservations                        [lowestShare], or what a batch needs to end within its timeout
+//	scheduled reconciliations, early recovery,  [guaranteedShare], rising to the full share the longer they run
+//	and the measuring jobs
+//	sends, commands, other jobs, short work     the full share
+//
+// Another application's reads do not make a node busy. A node without INFO commandstats is always busy, and nothing
+// yields on it. Purchases that queue inside a gateway are not seen. Lasting network jitter costs releases 10 to 20% of
+// their speed, for the pauses of [congestion].
 type Limiter struct {
 	percent int
 	// HeldBack, if set, is told of each wait. Set it before the first command.

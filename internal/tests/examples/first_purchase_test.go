@@ -51,12 +51,33 @@ func TestSlowFirstPurchase(t *testing.T) {
 	}
 
 	r.followAll(r.readPage("../operate/stock.md"))
-	r.followAll([]step{{command: `ask availability '{"activity_id": 10001, "sku_ids": [88001]}'`, output: `{…"available":31}]}`}})
+	r.tryUnpaidRush()
 
 	r.tryConsumersRule()
 	r.tryMissingAddress()
 
 	r.enter(`for job in $(jobs -pr); do kill $job; wait $job; done`) // the gateway and the consumer stop cleanly
+}
+
+// tryUnpaidRush cancels more orders than returns.max_return allows, while regular orders take from the same warehouse row.
+// The guide's stock view must get them all resold.
+func (r *reader) tryUnpaidRush() {
+	const quota = 32 // after the adjustments of stock.md
+
+	offers := func(units int) {
+		r.followAll([]step{{command: `ask availability '{"activity_id": 10001, "sku_ids": [88001]}'`, output: fmt.Sprintf(`{…"available":%d}]}`, units)}})
+	}
+	offers(quota - 1)
+
+	for user := range quota - 1 {
+		r.enter(fmt.Sprintf(`ask buy '{"activity_id": 10001, "sku_id": 88001, "user_id": %[1]d, "request_id": "rush-%[1]d"}'`, 600+user))
+	}
+	r.await("the rush's orders", func() bool { return r.count("orders WHERE status = 'new'") == quota })
+	offers(0)
+
+	r.enter(`psql -q -1 -v ON_ERROR_STOP=1 -v unpaid_for='0 minutes' "$SHOP_URL" \
+		-c 'UPDATE warehouse SET available = available - 100' -f "$EXAMPLES/sql/cancel.sql"`)
+	offers(quota)
 }
 
 // reader types the guide into one shell, whose background jobs last until the test ends.
