@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
@@ -166,6 +167,9 @@ func TestClaimErrors(t *testing.T) {
 	_, err = s.owner.Exec(ctx, `UPDATE shop.orders SET reservation_id = 'other' WHERE order_id = 'o-4'`)
 	if !errors.Is(client.ClaimError(err), client.ErrReservationFixed) {
 		t.Errorf("another reservation_id: %v", err)
+	}
+	if full := client.ClaimError(&pgconn.PgError{Code: "SK004"}); !errors.Is(full, client.ErrSaleIsFull) {
+		t.Errorf("a commit in a full sale: %v", full)
 	}
 	other := errors.New("other")
 	if client.ClaimError(nil) != nil || client.ClaimError(other) != other { //nolint:errorlint // the very same

@@ -18,7 +18,9 @@ const acknowledgeRefusals = `    try { createOrder(message); } catch (SQLExcepti
         boolean unique = "23505".equals(state);
         if ("SK001".equals(state) || "SK002".equals(state) || (unique && reservationHasOrder(message))) {
             // acknowledge
-        } else if ("SK004".equals(state) || (unique && buyerHasActiveOrder(message)) || outOfStock(e)) {
+        } else if ("SK004".equals(state)) { // from the commit
+            refuse(message, "sale_is_full"); // then acknowledge
+        } else if ((unique && buyerHasActiveOrder(message)) || outOfStock(e)) {
             refuse(message); // then acknowledge
         } else {
             return ConsumeOrderlyStatus.SUSPEND_CURRENT_QUEUE_A_MOMENT;
