@@ -61,11 +61,11 @@ func TestWhatMakesRoomInAFullSale(t *testing.T) {
 		"cancellations":   {change: `UPDATE adopter.orders SET active = false` + twoOrders, orders: 2},
 		"unknown status":  {change: `UPDATE adopter.orders SET active = NULL` + twoOrders, orders: 2},
 		"archived orders": {change: `DELETE FROM adopter.orders` + twoOrders, orders: 2},
-		"an import":       {change: `UPDATE seckill.scope SET imported = true`, atOnce: true, orders: 4},
+		"an import":       {change: `UPDATE seckill.scope SET imported = true`, orders: 4},
 		"the retention's end": {
-			change: `UPDATE seckill.scope SET ends_at = now() - interval '1 s', retention_until = now() - interval '1 s'`, atOnce: true, orders: 4,
+			change: `UPDATE seckill.scope SET ends_at = now() - interval '1 s', retention_until = now() - interval '1 s'`, orders: 4,
 		},
-		"a journal that may have lost units": {change: `UPDATE seckill.scope_allocation SET quota_unknown = true`, atOnce: true, orders: 4},
+		"a journal that may have lost units": {change: `UPDATE seckill.scope_allocation SET quota_unknown = true`, orders: 4},
 		"a suspended view":                   {change: `SELECT seckill.suspend_evidence()`, orders: 4},
 		"an unreadable view":                 {change: `REVOKE SELECT ON adopter.orders FROM adopter_migrator`, orders: 4},
 		"a restore that the daemon has not seen": {
@@ -295,5 +295,23 @@ func TestAnOrderYieldsToASchemaChange(t *testing.T) {
 	refused(t, s.consumer, "55P03", placeOrder, s.newMessage(1))
 	exec(t, s.super, `ALTER TABLE adopter.orders ALTER sku TYPE text; SELECT seckill.resume_evidence(); COMMIT`)
 
+	s.wantOrdersOf(t, 2, 1, 1)
+}
+
+func TestAPurgeDeletesOnlyTheCountsOfIdleSKUs(t *testing.T) {
+	t.Parallel()
+	const cached = `SELECT (SELECT count(*) FROM seckill.quota_count) + (SELECT count(*) FROM seckill.quota_share)`
+	s := newQuotaShop(t, flatOrders)
+	s.register(t, 1, 2)
+	s.wantOrdersOf(t, 1, 1, 1)
+
+	exec(t, s.daemon, `SELECT seckill.purge_quota_counts()`)
+	selling := get[int](t, s.super, cached)
+	exec(t, s.super, `UPDATE seckill.quota_count SET valid_until = now() - interval '1 day'; UPDATE seckill.quota_share SET valid_until = now() - interval '1 day'`)
+	exec(t, s.daemon, `SELECT seckill.purge_quota_counts()`)
+
+	if idle := get[int](t, s.super, cached); selling != 2 || idle != 0 {
+		t.Errorf("%d rows are left while the SKU sells, and %d after a day; want 2 and 0", selling, idle)
+	}
 	s.wantOrdersOf(t, 2, 1, 1)
 }

@@ -9,93 +9,154 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
-	"github.com/seckill/reconciler/migrations"
 )
 
 const (
-	// costlyStep is the last migration of 0.10.0, whose place_order wrote each claim three times.
-	costlyStep   = 681
-	maxCostShare = 0.75
+	// The bounds leave a margin for noise above the targets, which are 1.2 and 0.8.
+	maxQuotaCost = 1.35
+	minQuotaRate = 0.7
 
-	costTurns          = 41
-	ordersInCostTurn   = 200
-	placeOrderSQL      = `SELECT seckill.place_order($1::jsonb, 'create_order')`
-	functionAloneSQL   = `SELECT create_order($1::jsonb)`
-	disableTriggersSQL = `ALTER TABLE orders DISABLE TRIGGER USER`
+	// A turn lasts as long as a count of the quota, so each pays for one.
+	costTurns = 7
+	costTurn  = time.Second
+
+	placeOrderSQL  = `SELECT seckill.place_order($1::jsonb, 'create_order')`
+	ownConsumerSQL = `SELECT create_order($1::jsonb)`
 )
 
-// TestBenchConsumerOrderCost compares PostgreSQL's CPU time per order. Each variant has its own database and one
-// connection, and they take short turns, so that all meet the same noise.
+// TestBenchConsumerOrderCost compares PostgreSQL's CPU time per message with and without the quota's check. A shop
+// without the check refuses the crowd by its stock row.
 func TestBenchConsumerOrderCost(t *testing.T) {
 	stack := stacktest.PartlyOwn(t, devstack.Options{Postgres: true})
 
-	variants := []struct {
-		name, sql string
-		prepare   func(*shop)
-		shop      *shop
-		conn      *pgx.Conn
-		costs     []float64
+	for _, c := range []struct {
+		name, sql     string
+		quota, orders int
 	}{
-		{name: "place_order of 0.10.0", sql: placeOrderSQL, prepare: (*shop).undoNewerMigrations},
-		{name: "place_order", sql: placeOrderSQL, prepare: func(*shop) {}},
-		{name: "the function with the order trigger", sql: functionAloneSQL, prepare: func(*shop) {}},
-		{name: "the function alone", sql: functionAloneSQL, prepare: func(s *shop) { s.exec(disableTriggersSQL) }},
+		{"place_order", placeOrderSQL, 1e6, 0},
+		{"an own consumer", ownConsumerSQL, 1e6, 0},
+		{"place_order after 50,000 orders", placeOrderSQL, 1e6, 50_000},
+		{"a crowd after 100 orders", placeOrderSQL, 100, 100},
+		{"a crowd after 50,000 orders", placeOrderSQL, 50_000, 50_000},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			checked, unchecked := shopsWithAndWithoutQuota(t, stack, c.quota, c.orders)
+			if c.orders == c.quota {
+				unchecked.exec(`UPDATE stock SET total = 0`)
+			}
+
+			ratio := compareTurns(t, "µs per message", checked.costMeter(c.sql), unchecked.costMeter(c.sql))
+			if ratio > maxQuotaCost {
+				t.Errorf("want a ratio of at most %v", maxQuotaCost)
+			}
+		})
+	}
+}
+
+// TestBenchConsumerOrdersSideBySide compares the rates of a shop whose orders share no row. A deferred trigger that runs
+// after the quota's stands for a commit of 2 ms.
+func TestBenchConsumerOrdersSideBySide(t *testing.T) {
+	stack := stacktest.PartlyOwn(t, devstack.Options{Postgres: true})
+	checked, unchecked := shopsWithAndWithoutQuota(t, stack, 1e5, 0)
+
+	for _, s := range []*shop{checked, unchecked} {
+		s.exec(`CREATE OR REPLACE FUNCTION create_order(message jsonb) RETURNS void LANGUAGE sql AS $$
+				INSERT INTO orders (activity_id, sku_id, user_id, reservation_id, activity_version)
+				VALUES (1, 1, (message ->> 'user_id')::bigint, message ->> 'reservation_id', 1) $$;
+			CREATE FUNCTION commit_slowly() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(0.002); RETURN NULL; END $$;
+			CREATE CONSTRAINT TRIGGER commit_slowly AFTER INSERT ON orders DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION commit_slowly()`)
 	}
 
-	for i := range variants {
-		v := &variants[i]
-		v.shop = openShop(t, stack)
-		v.prepare(v.shop)
-		v.conn = saletest.Connect(t, v.shop.loginURL)
+	if ratio := compareTurns(t, "orders per second", checked.rateMeter(8), unchecked.rateMeter(8)); ratio < minQuotaRate {
+		t.Errorf("want a ratio of at least %v", minQuotaRate)
 	}
+}
 
-	var shares []float64
+// compareTurns returns the median ratio of two meters. They take turns, so that both meet the same noise.
+func compareTurns(t *testing.T, unit string, checked, unchecked func() float64) float64 {
+	var with, without, ratios []float64
 
 	for turn := range costTurns {
-		for i := range variants {
-			v := &variants[i]
-			v.costs = append(v.costs, v.shop.microsecondsPerOrder(v.conn, v.sql))
+		with = append(with, checked())
+		without = append(without, unchecked())
+		ratios = append(ratios, with[turn]/without[turn])
+	}
+
+	t.Logf("%.0f %s with the quota's check, %.0f without; median ratio %.2f", median(with), unit, median(without), median(ratios))
+
+	return median(ratios)
+}
+
+func shopsWithAndWithoutQuota(t *testing.T, stack *devstack.Stack, quota, orders int) (checked, unchecked *shop) {
+	checked = openShop(t, stack)
+	unchecked = openShop(t, stack)
+
+	for _, s := range []*shop{checked, unchecked} {
+		s.succeeds(s.command(nil, "scope", "create", "--activity", "1", "--sku", "1", "--version", "1", "--total", strconv.Itoa(quota), "--starts", "now", "--ends", "+2h"))
+		s.exec(fmt.Sprintf(`INSERT INTO orders (activity_id, sku_id, user_id, reservation_id, activity_version)
+			SELECT 1, 1, n, md5(n::text), 1 FROM generate_series(1, %d) AS n`, orders))
+	}
+
+	unchecked.exec(`ALTER TABLE seckill.reservation_claim DISABLE TRIGGER within_quota;
+		DO $$ BEGIN EXECUTE regexp_replace(pg_get_functiondef('seckill.place_order'::regproc), 'SET CONSTRAINTS [^;]*;', '', 'g'); END $$`)
+
+	return checked, unchecked
+}
+
+var benchBuyers atomic.Int64
+
+// orderForATurn returns how many messages it has delivered.
+func (s *shop) orderForATurn(conn *pgx.Conn, sql string) (messages int64) {
+	for began := time.Now(); time.Since(began) < costTurn; messages++ {
+		message := orderMessage(rand.Text(), stocked, int(benchBuyers.Add(1)))
+
+		if _, err := conn.Exec(s.t.Context(), sql, pgx.QueryExecModeExec, string(message)); err != nil {
+			s.t.Error(err)
+			break
 		}
-
-		shares = append(shares, variants[1].costs[turn]/variants[0].costs[turn])
 	}
 
-	for _, v := range variants {
-		t.Logf("%s: %.0f µs per order", v.name, median(v.costs))
-	}
+	return messages
+}
 
-	t.Logf("median share of 0.10.0's CPU time: %.3f", median(shares))
+func (s *shop) costMeter(sql string) func() float64 {
+	conn := saletest.Connect(s.t, s.loginURL)
 
-	if median(shares) > maxCostShare {
-		t.Errorf("want a share of at most %v", maxCostShare)
+	return func() float64 {
+		before := s.sessionNanoseconds(conn)
+		messages := s.orderForATurn(conn, sql)
+
+		return (s.sessionNanoseconds(conn) - before) / 1000 / float64(messages)
 	}
 }
 
-func (s *shop) undoNewerMigrations() {
-	for saletest.Value[int](s.t, s.db, `SELECT max(version_id) FROM seckill.schema_version`) > costlyStep {
-		_, err := migrations.Down(s.t.Context(), s.adminURL, migrations.Options{})
-		must(s.t, err)
-	}
-}
-
-func (s *shop) microsecondsPerOrder(conn *pgx.Conn, sql string) float64 {
-	before := s.sessionNanoseconds(conn)
-
-	for range ordersInCostTurn {
-		s.buyers++
-
-		_, err := conn.Exec(s.t.Context(), sql, pgx.QueryExecModeExec, string(orderMessage(rand.Text(), stocked, s.buyers)))
-		must(s.t, err)
+func (s *shop) rateMeter(connections int) func() float64 {
+	conns := make([]*pgx.Conn, connections)
+	for i := range conns {
+		conns[i] = saletest.Connect(s.t, s.loginURL)
 	}
 
-	return (s.sessionNanoseconds(conn) - before) / 1000 / ordersInCostTurn
+	return func() float64 {
+		var orders atomic.Int64
+		var ordering sync.WaitGroup
+
+		for _, conn := range conns {
+			ordering.Go(func() { orders.Add(s.orderForATurn(conn, placeOrderSQL)) })
+		}
+		ordering.Wait()
+
+		return float64(orders.Load()) / costTurn.Seconds()
+	}
 }
 
 // sessionNanoseconds is the CPU time of the connection's server process.

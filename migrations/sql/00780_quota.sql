@@ -41,6 +41,7 @@ COMMENT ON COLUMN seckill.quota_share.admitted IS 'How many new orders of the tr
 
 -- Sequences, because the order that writes them rolls back.
 CREATE UNLOGGED SEQUENCE seckill.last_full_sale MINVALUE -9223372036854775808;
+CREATE UNLOGGED SEQUENCE seckill.last_full_orders MINVALUE -9223372036854775808;
 CREATE UNLOGGED SEQUENCE seckill.orders_held_since;
 
 -- The figures of a version's quota. units is what its buckets were given, and withheld what it keeps off sale. kept is what
@@ -130,34 +131,40 @@ END $$;
 --
 -- A rough count takes every line that may be an order of these versions, so it can only admit. An exact one takes only the
 -- orders that certainly have a unit of theirs, so it can refuse. The claim knows the SKU from before staff edited the order.
+-- Both give the same fingerprint for the same quota and lines, and another one every ten seconds.
 --
 -- The lock timeout makes it yield to a schema change, which locks the view before the tables.
 -- +goose StatementBegin
-CREATE FUNCTION seckill.count_quota(activity text, sku text, versions bigint[], own text, exact boolean) RETURNS bigint
+CREATE FUNCTION seckill.count_quota(activity text, sku text, versions bigint[], own text, exact boolean, OUT room bigint, OUT fingerprint bigint)
 LANGUAGE plpgsql STABLE SET lock_timeout = '250ms' AS $$
 DECLARE
     quota CONSTANT bigint := enforced_quota(activity, sku, versions);
+    orders_hash numeric;
     candidates  record;
     versioned   text[];
     unversioned text[];
     since       timestamptz;
 BEGIN
     IF quota IS NULL THEN
-        RETURN NULL;
+        RETURN;
     ELSIF NOT exact THEN
-        RETURN quota - (SELECT count(*) FROM order_evidence AS o
-                        WHERE o.activity_id = activity AND o.sku_id = sku AND o.active AND o.reservation_id <> own
-                          AND (o.activity_version = ANY (versions) OR o.activity_version IS NULL));
-    ELSIF server_awaits_comparison() THEN
-        RETURN NULL; -- an addition may be lost
+        SELECT quota - count(*), sum(hashtextextended(o.reservation_id COLLATE "C", 0)) INTO room, orders_hash
+        FROM order_evidence AS o
+        WHERE o.activity_id = activity AND o.sku_id = sku AND o.active AND o.reservation_id <> own
+          AND (o.activity_version = ANY (versions) OR o.activity_version IS NULL);
+    ELSE
+        SELECT array_agg(DISTINCT o.reservation_id COLLATE "C") FILTER (WHERE o.activity_version IS NOT NULL),
+               array_agg(o.reservation_id) FILTER (WHERE o.activity_version IS NULL), sum(hashtextextended(o.reservation_id COLLATE "C", 0))
+        INTO versioned, unversioned, orders_hash
+        FROM order_evidence AS o
+        WHERE o.activity_id = activity AND o.sku_id = sku AND o.active AND o.reservation_id <> own
+          AND (o.activity_version = ANY (versions) OR o.activity_version IS NULL);
     END IF;
 
-    SELECT array_agg(DISTINCT o.reservation_id COLLATE "C") FILTER (WHERE o.activity_version IS NOT NULL),
-           array_agg(o.reservation_id) FILTER (WHERE o.activity_version IS NULL)
-    INTO versioned, unversioned
-    FROM order_evidence AS o
-    WHERE o.activity_id = activity AND o.sku_id = sku AND o.active AND o.reservation_id <> own
-      AND (o.activity_version = ANY (versions) OR o.activity_version IS NULL);
+    fingerprint := hashtextextended(concat_ws(':', activity, sku, versions, quota, orders_hash), extract(epoch FROM statement_timestamp())::bigint / 10);
+    IF NOT exact THEN
+        RETURN;
+    END IF;
 
     IF unversioned IS NOT NULL THEN
         candidates := quota_candidates(activity, sku);
@@ -165,14 +172,14 @@ BEGIN
     END IF;
 
     -- A claim with a reason was backfilled, so its time is not the order's.
-    RETURN quota - coalesce(cardinality(versioned), 0)
+    room := quota - coalesce(cardinality(versioned), 0)
         + (SELECT count(*) FROM reservation_claim AS c WHERE c.reservation_id = ANY (versioned COLLATE "C")
            AND (c.activity_id <> activity OR c.sku_id <> sku OR c.activity_version <> ALL (versions)))
         - (SELECT count(*) FROM reservation_claim AS c WHERE c.reservation_id = ANY (unversioned COLLATE "C")
            AND (c.activity_id <> activity OR c.sku_id <> sku) IS NOT TRUE
            AND coalesce(c.activity_version = ANY (versions), c.reason IS NULL AND c.claimed_at >= since));
 EXCEPTION WHEN SQLSTATE 'SK013' OR data_exception OR cardinality_violation OR syntax_error_or_access_rule_violation OR plpgsql_error THEN
-    RETURN NULL; -- the view is suspended or broken, which must not stop the orders
+    RETURN; -- the view is suspended or broken, which must not stop the orders
 END $$;
 -- +goose StatementEnd
 
@@ -180,7 +187,7 @@ END $$;
 -- +goose StatementBegin
 CREATE FUNCTION seckill.quota_room(activity text, sku text, version bigint) RETURNS bigint
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET enable_seqscan = off SET jit = off AS $$
-    SELECT seckill.count_quota(activity, sku, ARRAY[version], '', true)
+    SELECT CASE WHEN NOT seckill.server_awaits_comparison() THEN (seckill.count_quota(activity, sku, ARRAY[version], '', true)).room END
 $$;
 -- +goose StatementEnd
 
@@ -212,97 +219,106 @@ BEGIN
 END $$;
 -- +goose StatementEnd
 
--- Counts under the lock of quota_count, and returns the room that is left once this transaction's new orders have theirs.
--- It raises SK004 if they do not fit, and returns NULL where no quota is enforced.
+-- Counts under the lock of quota_count. Returns the room that is left once this transaction's new orders have theirs, which is
+-- below zero if they do not fit, and NULL where no quota is enforced.
 --
 -- An order and the use of its share commit together. So in one snapshot, the orders and the other sessions' shares cover
 -- every order that may still commit, and nobody need be waited for until those shares matter.
 -- +goose StatementBegin
-CREATE FUNCTION seckill.recount_quota(activity text, sku text, versions bigint[], quota bigint, own text, alone boolean) RETURNS bigint
+CREATE FUNCTION seckill.recount_quota(activity text, sku text, versions bigint[], own text) RETURNS bigint
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
-    isolated CONSTANT boolean := current_setting('transaction_isolation') IN ('repeatable read', 'serializable');
-    sale     CONSTANT text := concat_ws(':', activity, sku, versions, quota);
-    seen_at  timestamptz;
-    fits     bigint;
+    sharing CONSTANT bigint[] := versions || -1::bigint;
+    rough   record;
+    exact   record;
 BEGIN
-    -- A crowd is refused on one count per second. Another second or another quota gives another hash.
-    IF (SELECT last_value FROM last_full_sale) = hashtextextended(sale, floor(extract(epoch FROM clock_timestamp()))::bigint) THEN
-        fits := 0;
-    ELSE
-        fits := count_quota(activity, sku, versions, own, false)
-            - (SELECT coalesce(sum(s.room), 0) FROM quota_share AS s
-               WHERE s.activity_id = activity COLLATE "C" AND s.sku_id = sku COLLATE "C" AND s.activity_version = ANY (versions || -1::bigint)
-                 AND s.backend_pid <> pg_backend_pid());
+    SELECT c.room, c.fingerprint, (
+        SELECT coalesce(sum(s.room), 0) FROM quota_share AS s
+        WHERE s.activity_id = activity COLLATE "C" AND s.sku_id = sku COLLATE "C" AND s.activity_version = ANY (sharing)
+          AND s.backend_pid <> pg_backend_pid()) AS shared
+    INTO rough FROM count_quota(activity, sku, versions, own, false) AS c;
 
-        -- Its other shares go too, because the room that they stood for is shared out again.
-        DELETE FROM quota_share AS s
-        WHERE s.activity_id = activity COLLATE "C" AND s.sku_id = sku COLLATE "C" AND s.activity_version = ANY (versions || -1::bigint)
-          AND (s.backend_pid = pg_backend_pid() OR fits <= 0);
+    -- This session's own shares always go, because their room is shared out again.
+    DELETE FROM quota_share AS s
+    WHERE s.activity_id = activity COLLATE "C" AND s.sku_id = sku COLLATE "C" AND s.activity_version = ANY (sharing)
+      AND (s.backend_pid = pg_backend_pid() OR rough.room <= rough.shared);
 
-        IF fits <= 0 THEN
-            seen_at := CASE WHEN isolated THEN transaction_timestamp() ELSE clock_timestamp() END;
-            fits := count_quota(activity, sku, versions, own, true);
-        END IF;
-
-        IF fits <= 0 AND isolated AND seen_at < clock_timestamp() - interval '1 s' THEN
-            RAISE serialization_failure USING MESSAGE = 'this transaction''s snapshot is too old to tell whether the sale is full', HINT = 'Retry the transaction.';
-        ELSIF fits <= 0 AND alone THEN -- a batch has also counted its own orders, which will roll back
-            PERFORM setval('last_full_sale', hashtextextended(sale, floor(extract(epoch FROM seen_at))::bigint));
-        END IF;
+    IF rough.room IS NULL OR rough.room > rough.shared THEN
+        RETURN rough.room - rough.shared - 1;
+    ELSIF server_awaits_comparison() THEN
+        RETURN NULL; -- an addition may be lost
+    ELSIF rough.fingerprint = (SELECT last_value FROM last_full_orders) THEN
+        RETURN -1; -- the exact count takes ten times as long
     END IF;
 
-    IF fits <= 0 THEN
-        RAISE EXCEPTION 'reservation % gets no order, because its sale has as many active orders as its quota', own
-            USING ERRCODE = 'SK004',
-                  HINT = CASE WHEN alone THEN 'Roll back, call seckill.reject_reservation() with the reason sale_is_full, and acknowledge the message.'
-                              ELSE 'Some of this transaction''s orders may fit. Roll back, and repeat them one at a time.' END;
+    exact := count_quota(activity, sku, versions, own, true);
+    IF exact.room <= 0 THEN
+        PERFORM setval('last_full_orders', exact.fingerprint);
     END IF;
-    RETURN fits - 1;
+    RETURN exact.room - 1;
 END $$;
 -- +goose StatementEnd
 
--- Admits the orders that the session's share does not cover, and gives it a new one: a sixteenth of the room.
--- Under REPEATABLE READ, the lock raises 40001 if room was shared out since the snapshot, so no count is stale.
+-- Returns whether the orders that the session's share does not cover fit, and then gives it a new one: a sixteenth of the room.
+-- Under REPEATABLE READ, the lock raises 40001 if room was shared out since the snapshot, so no count misses an order.
 -- +goose StatementBegin
-CREATE FUNCTION seckill.share_quota(activity text, sku text, version bigint, own text, wanted bigint, orders bigint) RETURNS void
+CREATE FUNCTION seckill.share_quota(activity text, sku text, version bigint, own text, wanted bigint, orders bigint) RETURNS boolean
 LANGUAGE plpgsql VOLATILE SET row_security = off SET jit = off AS $$
 DECLARE
     unlimited CONSTANT bigint := 1e12;
-    possible  CONSTANT bigint[] := CASE WHEN version IS NULL THEN (quota_candidates(activity, sku)).versions ELSE ARRAY[version] END;
-    quota     CONSTANT bigint := enforced_quota(activity, sku, possible);
+    sale      CONSTANT text := concat_ws(':', activity, sku, version);
+    possible  bigint[];
     counted   seckill.quota_count;
     began     timestamptz;
+    seen_at   timestamptz;
     share     bigint := unlimited;
 BEGIN
-    IF quota IS NULL THEN
+    SELECT * INTO counted FROM quota_count AS c WHERE c.activity_id = activity COLLATE "C" AND c.sku_id = sku COLLATE "C" FOR NO KEY UPDATE;
+
+    -- A crowd is refused on one count per second.
+    IF (SELECT last_value FROM last_full_sale) = hashtextextended(sale, floor(extract(epoch FROM clock_timestamp()))::bigint) THEN
+        RETURN false;
+    ELSIF counted.versions IS NULL THEN -- as after a promotion, until an order has passed
         PERFORM hold_for_new_server();
+    END IF;
+
+    possible := CASE WHEN version IS NULL THEN (quota_candidates(activity, sku)).versions ELSE ARRAY[version] END;
+    IF counted.activity_id IS NULL AND enforced_quota(activity, sku, possible) IS NULL THEN
         counted.valid_until := clock_timestamp() + interval '1 s';
     ELSE
-        SELECT * INTO counted FROM quota_count AS c WHERE c.activity_id = activity COLLATE "C" AND c.sku_id = sku COLLATE "C" FOR NO KEY UPDATE;
-        IF NOT FOUND THEN
-            PERFORM hold_for_new_server();
+        IF counted.activity_id IS NULL THEN
             INSERT INTO quota_count AS c (activity_id, sku_id) VALUES (activity, sku)
             ON CONFLICT (activity_id, sku_id) DO UPDATE SET room = c.room RETURNING * INTO counted;
         END IF;
 
-        IF counted.versions = possible AND counted.room >= wanted AND counted.valid_until > clock_timestamp() THEN
+        began := clock_timestamp();
+        IF counted.versions = possible AND counted.room >= wanted AND counted.valid_until > began THEN
             counted.room := counted.room - wanted;
         ELSE
-            began := clock_timestamp();
-            counted.room := coalesce(recount_quota(activity, sku, possible, quota, own, orders = 1), unlimited);
+            counted.room := coalesce(recount_quota(activity, sku, possible, own), unlimited);
             -- The expiry makes a late payment count. A slow view must still leave time for orders.
             counted.valid_until := began + greatest(interval '1 s', 10 * (clock_timestamp() - began));
         END IF;
 
+        IF counted.room < 0 THEN
+            seen_at := CASE WHEN current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN transaction_timestamp() ELSE began END;
+            IF seen_at < began - interval '1 s' THEN
+                RAISE serialization_failure USING MESSAGE = 'this transaction''s snapshot is too old to tell whether the sale is full', HINT = 'Retry the transaction.';
+            ELSIF orders = 1 THEN -- a batch has also counted its own orders, which will roll back
+                PERFORM setval('last_full_sale', hashtextextended(sale, floor(extract(epoch FROM seen_at))::bigint));
+            END IF;
+            RETURN false;
+        END IF;
+
         share := counted.room / 16;
-        UPDATE quota_count AS c SET versions = possible, room = counted.room - share, valid_until = counted.valid_until
+        UPDATE quota_count AS c SET versions = coalesce(possible, '{}'), room = counted.room - share, valid_until = counted.valid_until
         WHERE c.activity_id = activity COLLATE "C" AND c.sku_id = sku COLLATE "C";
     END IF;
 
     INSERT INTO quota_share VALUES (pg_backend_pid(), activity, sku, coalesce(version, -1), share, counted.valid_until, pg_current_xact_id(), orders)
     ON CONFLICT (activity_id, sku_id, activity_version, backend_pid) DO UPDATE
     SET room = excluded.room, valid_until = excluded.valid_until, admitted_in = excluded.admitted_in, admitted = excluded.admitted;
+    RETURN true;
 END $$;
 -- +goose StatementEnd
 
@@ -354,10 +370,16 @@ BEGIN
     UPDATE quota_share AS s SET room = s.room - wanted, admitted_in = pg_current_xact_id(), admitted = orders
     WHERE (s.activity_id, s.sku_id, s.activity_version, s.backend_pid) = (activity, sku, coalesce(version, -1), pg_backend_pid())
       AND s.room >= wanted AND s.valid_until > clock_timestamp();
-    IF NOT FOUND THEN
-        PERFORM share_quota(activity COLLATE "default", sku COLLATE "default", version, NEW.reservation_id COLLATE "default", wanted, orders);
+    IF FOUND THEN
+        RETURN NULL;
+    ELSIF share_quota(activity COLLATE "default", sku COLLATE "default", version, NEW.reservation_id COLLATE "default", wanted, orders) THEN
+        RETURN NULL;
     END IF;
-    RETURN NULL;
+
+    RAISE EXCEPTION 'reservation % gets no order, because its sale has as many active orders as its quota', NEW.reservation_id
+        USING ERRCODE = 'SK004',
+              HINT = CASE WHEN orders = 1 THEN 'Roll back, call seckill.reject_reservation() with the reason sale_is_full, and acknowledge the message.'
+                          ELSE 'Some of this transaction''s orders may fit. Roll back, and repeat them one at a time.' END;
 END $$;
 -- +goose StatementEnd
 
@@ -373,13 +395,14 @@ EXCEPTION WHEN SQLSTATE 'SK013' OR data_exception OR cardinality_violation OR sy
 END $$;
 -- +goose StatementEnd
 
--- Makes a withdrawal or a roll count at once. It runs at the commit, for the same reason as check_quota().
+-- Makes a change of the quota count at once. It runs at the commit, for the same reason as check_quota().
 -- +goose StatementBegin
 CREATE FUNCTION seckill.revoke_quota() RETURNS trigger
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp SET enable_seqscan = off AS $$
 BEGIN
-    UPDATE quota_count SET room = 0 WHERE activity_id = NEW.activity_id COLLATE "C" AND sku_id = NEW.sku_id COLLATE "C";
+    INSERT INTO quota_count (activity_id, sku_id) VALUES (NEW.activity_id, NEW.sku_id) ON CONFLICT (activity_id, sku_id) DO UPDATE SET room = 0;
     DELETE FROM quota_share WHERE activity_id = NEW.activity_id COLLATE "C" AND sku_id = NEW.sku_id COLLATE "C";
+    PERFORM setval('last_full_sale', 0);
     RETURN NULL;
 END $$;
 -- +goose StatementEnd
@@ -399,8 +422,8 @@ $$;
 CREATE CONSTRAINT TRIGGER within_quota AFTER INSERT OR UPDATE OF order_id ON seckill.reservation_claim DEFERRABLE INITIALLY DEFERRED
 FOR EACH ROW WHEN (NEW.order_id IS NOT NULL AND NEW.reason IS NULL AND seckill.counts_for_quota()) EXECUTE FUNCTION seckill.check_quota();
 
-CREATE CONSTRAINT TRIGGER revoke_quota AFTER UPDATE OF withdrawn ON seckill.scope DEFERRABLE INITIALLY DEFERRED
-FOR EACH ROW WHEN (NEW.withdrawn > OLD.withdrawn) EXECUTE FUNCTION seckill.revoke_quota();
+CREATE CONSTRAINT TRIGGER revoke_quota AFTER UPDATE OF added, withdrawn ON seckill.scope DEFERRABLE INITIALLY DEFERRED
+FOR EACH ROW WHEN (NEW.added - NEW.withdrawn <> OLD.added - OLD.withdrawn) EXECUTE FUNCTION seckill.revoke_quota();
 
 CREATE CONSTRAINT TRIGGER revoke_quota AFTER UPDATE OF kept ON seckill.scope_allocation DEFERRABLE INITIALLY DEFERRED
 FOR EACH ROW EXECUTE FUNCTION seckill.revoke_quota();
@@ -515,6 +538,6 @@ DROP FUNCTION seckill.quota_of, seckill.quota_candidates, seckill.enforced_quota
     seckill.quota_room, seckill.hold_for_new_server, seckill.recount_quota, seckill.share_quota, seckill.counts_for_quota, seckill.check_quota,
     seckill.sale_for_quota, seckill.revoke_quota, seckill.purge_quota_counts;
 DROP TABLE seckill.quota_count, seckill.quota_share;
-DROP SEQUENCE seckill.last_full_sale, seckill.orders_held_since;
+DROP SEQUENCE seckill.last_full_sale, seckill.last_full_orders, seckill.orders_held_since;
 ALTER TABLE seckill.scope_allocation DROP COLUMN quota_unknown;
 ALTER TABLE seckill.server_identity DROP COLUMN acted_at;

@@ -159,7 +159,7 @@ var free = []string{
 	"Intents", "RecreatedOrders", "ResumeScopes", "ScopesWithRecreatedOrders",
 
 	// History that the daemon trims itself.
-	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "Samples.NoteRound", "Purge.ClaimsLastKept",
+	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "Samples.NoteRound", "Purge.ClaimsLastKept", "Purge.QuotaCounts",
 
 	// Reads for the charts, and for buyers whom Redis has lost.
 	"SalesSpan", "RebuiltActivities", "UnorderedClaimsOfUser", "SaleReports.RebuiltVersions", "UnansweredReleases",

@@ -176,3 +176,9 @@ func (s Purge) DeleteRuns(ctx context.Context, ids []string) error {
 	_, err := s.pool.Exec(ctx, `DELETE FROM seckill.reconcile_run WHERE run_id = ANY ($1)`, ids)
 	return failed("delete old reports", err)
 }
+
+// QuotaCounts deletes the quota's cached counts of the SKUs that no longer sell.
+func (s Purge) QuotaCounts(ctx context.Context) error {
+	_, err := s.pool.Exec(ctx, `SELECT seckill.purge_quota_counts()`)
+	return failed("purge the cached counts of the quotas", err)
+}
