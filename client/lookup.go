@@ -75,6 +75,7 @@ type Found struct {
 // It asks Redis, and then PostgreSQL if [Options].Orders is set. Each store gets [Options].Timeout, and Redis at most
 // half of the time left in ctx. Whatever it says about an order comes from the order view. If Redis has an answer, it
 // waits for the view at most 400 ms, and not at all while PostgreSQL fails or is too slow. Redis's answer then stands.
+// A rejection is reported once Redis has it, or once it is five seconds old, because a failover may lose it until then.
 //
 // While the truth is unknown the error is a [*BusyError], never [ErrNotFound]: if a store does not answer, if the Redis
 // node is a replica, if keys are missing while the request could still become an order, and if the version on sale is

@@ -53,7 +53,7 @@ func (r *pollRead) correctOrder(shown Found) Found {
 		return shown
 	case r.accepted[shown.ReservationID]: // the shop ships without an order
 		return shown.with(StateOrderCreated, "")
-	case record.Claim != nil:
+	case record.Claim != nil && !record.Claim.FreshRejection:
 		return shown.with(StateReleasing, "")
 	default: // an operator decides whether it is made again
 		return shown.with(StateQueued, "")

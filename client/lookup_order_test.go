@@ -235,3 +235,24 @@ func TestARejectionWithoutAVersionKeepsThatOfItsReservation(t *testing.T) {
 		}
 	}
 }
+
+func TestARejectionThatRedisLacksIsAnnouncedAfterFiveSeconds(t *testing.T) {
+	t.Parallel()
+
+	s := shopOfTwoRounds(t)
+	g := s.selling(1, client.Options{Orders: s.owner})
+	made := s.hold(1, "ann", "QUEUED")
+
+	_, err := s.owner.Exec(t.Context(), `SELECT seckill.reject_reservation($1, 'risk check')`, made.ReservationID)
+	s.must(err)
+
+	stacktest.Await(t, "the rejection is announced", func() bool {
+		found, err := g.Lookup(t.Context(), s.byID("ann", made))
+		return err == nil && found.State != client.StateQueued
+	})
+
+	age := saletest.Value[float64](t, s.owner, `SELECT extract(epoch FROM clock_timestamp() - claimed_at)::float8 FROM seckill.reservation_claim`)
+	if age < 5 {
+		t.Errorf("the buyer heard of a rejection that was %.1f s old", age)
+	}
+}

@@ -70,9 +70,10 @@ func (s *search) apply(records map[string]reservation.Record) {
 		p := &s.places[i]
 		if i == 0 || p.id != s.places[i-1].id { // a search by id has one record for all its places
 			found, err = foundRecord(s.places, p.id, records[p.id], s.query)
+			found.State = s.announced(found, records[p.id])
 		}
 		// A claim does not show how far the release has come.
-		known := found.State == StateReleasing && (p.rank() == rankReleasing || p.rank() == rankReleased)
+		known := (found.State == StateReleasing && p.showsRelease()) || (found.State == StateQueued && p.rank() == rankQueued)
 		if !errors.Is(err, ErrNotFound) && !known {
 			found.RequestID = cmp.Or(p.found.RequestID, found.RequestID)
 			p.found = found
@@ -80,6 +81,20 @@ func (s *search) apply(records map[string]reservation.Record) {
 		}
 	}
 }
+
+// announced keeps a fresh rejection from the buyer until Redis has it. If a failover lost the claim before that, nothing
+// would fence the reservation again, and its message could still become an order.
+func (s *search) announced(found Found, record reservation.Record) State {
+	inRedis := func(p place) bool { return p.id == found.ReservationID && p.showsRelease() }
+
+	if found.State == StateReleasing && record.Claim.FreshRejection && !slices.ContainsFunc(s.places, inRedis) {
+		return StateQueued
+	}
+
+	return found.State
+}
+
+func (p *place) showsRelease() bool { return p.rank() == rankReleasing || p.rank() == rankReleased }
 
 // foundRecord answers from the order, or else from the claim. Where they disagree, the daemon opens a task, but the
 // buyer still has the order.

@@ -36,3 +36,28 @@ func TestOrdersDecideTheAnswerWhateverTheClaimSays(t *testing.T) {
 		}
 	}
 }
+
+func TestAFreshRejectionIsAnnouncedOnlyOnceRedisHasIt(t *testing.T) {
+	t.Parallel()
+
+	for _, c := range []struct{ inRedis, whileFresh, later State }{
+		{"", StateQueued, StateReleasing},
+		{"SOLD_OUT", StateQueued, StateReleasing},
+		{StateQueued, StateQueued, StateReleasing},
+		{StateReleasing, StateReleasing, StateReleasing},
+	} {
+		for fresh, want := range map[bool]State{true: c.whileFresh, false: c.later} {
+			s := newSearch(Query{ReservationID: "r"}, skuVersions{all: []Sale{{Buckets: 2}}})
+			if c.inRedis != "" {
+				s.places[1].found = Found{State: c.inRedis}
+				s.places[1].err = nil
+			}
+
+			s.apply(map[string]reservation.Record{"r": {Claim: &reservation.Claim{Outcome: reservation.OutcomeRejected, FreshRejection: fresh}}})
+
+			if got := s.best().found.State; got != want {
+				t.Errorf("%q in Redis, fresh %t: %s, want %s", c.inRedis, fresh, got, want)
+			}
+		}
+	}
+}

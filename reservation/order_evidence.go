@@ -46,6 +46,8 @@ type Claim struct {
 	Reason     string
 	ClaimedBy  string
 	ClaimedAt  time.Time
+	// FreshRejection is read only for gateways. A failover may still lose such a claim, and only Redis could restore it.
+	FreshRejection bool
 }
 
 // Order is one order of order_evidence, all its lines taken together. Version

@@ -71,6 +71,13 @@ func leaveEveryDeadEnd(t *testing.T, startGateway func(*sale)) {
 	must(0, s.redis.Del(t.Context(), must(s.redis.Keys(t.Context(), "*{"+s.ScopeOf("").Tag()+"}*").Result())...).Err())
 	expect("lost", "winner", sku, "ORDER_CREATED", "ORDER_CREATED")
 	expect("lost", "loser", sku, client.CodeSystemBusy, client.CodeSystemBusy)
+
+	must(s.db.Exec(t.Context(), `SELECT seckill.reject_reservation($1, 'risk check')`, s.idOf("refused")))
+	s.await("a rejection that Redis lacks", func() bool { return ask("/result", "refused", sku) == "RELEASING" })
+	if s.count(`seckill.reservation_claim WHERE outcome = 'REJECTED' AND claimed_at > clock_timestamp() - interval '5 s'`) > 0 {
+		t.Error("a buyer has heard of a rejection that a failover could still lose")
+	}
+
 	exec(`UPDATE seckill.scope SET state = 'CLOSED', drained_at = now() WHERE activity_version = 1`)
 	expect("drained", "winner", sku, "ORDER_CREATED", "ORDER_CREATED")
 	expect("drained", "loser", sku, client.CodeNotOnSale, client.CodeNotFound)

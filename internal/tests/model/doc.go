@@ -19,6 +19,7 @@
 //	rebuild_test.go       rebuilding lost buckets from PostgreSQL, interrupted at any step
 //	completion_test.go    when a rebuilt bucket stops answering SYSTEM_BUSY
 //	answers_test.go       what a buyer hears who retries and polls, across a roll and a rebuild
+//	promotion_test.go     what a rejected buyer hears, and gets, when a standby without the claim is promoted
 //	not_found_test.go     when NOT_FOUND is final, for a poll that overtakes its purchase or reads a replica
 //	lost_click_test.go    what a queued buyer hears whose reservation Redis has lost
 //	second_click_test.go  what that buyer's second click hears when the shop rejects it

@@ -14,10 +14,13 @@ import (
 
 // RecordsSQL is one statement, so that a claim and its order are seen together. Each side has its
 // own filter, or a grouped view would be read whole. COLLATE allows any collation in the view.
-const RecordsSQL = recordColumns + `, NULL::text, NULL::text` + recordTables
+const RecordsSQL = recordColumns + `, NULL::text, NULL::text, ` + freshRejection + recordTables
+
+// freshRejection gives a standby five seconds to receive a rejection. It also ends if the server's clock is put back.
+const freshRejection = `(c.outcome = 'REJECTED' AND abs(extract(epoch FROM statement_timestamp() - c.claimed_at)) < 5) IS TRUE`
 
 // recordsAndEditsSQL adds the edit of each order that an operator has accepted.
-const recordsAndEditsSQL = recordColumns + `, e.home, e.facts` + recordTables + `
+const recordsAndEditsSQL = recordColumns + `, e.home, e.facts, false` + recordTables + `
 LEFT JOIN (SELECT subject, 'a:' || activity_id || ':s:' || sku_id || ':v:' || activity_version || ':b:' || bucket_id AS home, facts
            FROM seckill.accepted_difference WHERE check_id = 'order_scope_mismatch' AND subject = ANY ($1::text[])) AS e
        ON e.subject = o.reservation_id COLLATE "C"`
@@ -26,7 +29,7 @@ LEFT JOIN (SELECT subject, 'a:' || activity_id || ':s:' || sku_id || ':v:' || ac
 // another server.
 const recordsAndRoleSQL = RecordsSQL + `
 UNION ALL
-SELECT '', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, false, NULL, NULL
+SELECT '', NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, false, NULL, NULL, false
 WHERE NOT pg_is_in_recovery()`
 
 const recordColumns = `
@@ -104,7 +107,7 @@ func read(ctx context.Context, db Querier, sql string, ids []string) (map[string
 		&l.id, &l.outcome, &l.claimActivity, &l.claimSKU, &l.claimVersion, &l.claimBucket, &l.claimUser, &l.claimOrder,
 		&l.reason, &l.claimedBy, &l.claimedAt,
 		&l.orderID, &l.requestID, &l.activity, &l.sku, &l.version, &l.bucket, &l.user, &l.active, &l.createdAt, &l.hasOrder,
-		&l.editHome, &l.editDigest,
+		&l.editHome, &l.editDigest, &l.freshRejection,
 	}, func() error {
 		records[l.id] = l.addTo(records[l.id])
 		return nil
@@ -124,6 +127,7 @@ type recordLine struct {
 	claimUser, claimOrder, reason    pgtype.Text
 	claimedBy                        pgtype.Text
 	claimedAt                        pgtype.Timestamptz
+	freshRejection                   bool
 
 	orderID, requestID, activity, sku pgtype.Text
 	version, bucket                   pgtype.Int8
@@ -141,6 +145,7 @@ func (l *recordLine) addTo(record reservation.Record) reservation.Record {
 			Outcome: reservation.Outcome(l.outcome.String), ActivityID: l.claimActivity.String, SKUID: l.claimSKU.String,
 			Version: number(l.claimVersion), Bucket: number(l.claimBucket), UserID: l.claimUser.String,
 			OrderID: l.claimOrder.String, Reason: l.reason.String, ClaimedBy: l.claimedBy.String, ClaimedAt: l.claimedAt.Time.UTC(),
+			FreshRejection: l.freshRejection,
 		}
 	}
 	if l.editHome.Valid {

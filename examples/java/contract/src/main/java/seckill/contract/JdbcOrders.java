@@ -14,14 +14,21 @@ import seckill.contract.Reservations.Answer;
 final class JdbcOrders {
     private static final System.Logger LOG = System.getLogger(JdbcOrderSource.class.getName());
     private static final String INSUFFICIENT_PRIVILEGE = "42501";
+    /**
+     * A condition on a claim. A failover may still lose such a rejection, and only Redis could restore it. So the buyer
+     * stays queued unless Redis shows it.
+     */
+    static final String FRESH_REJECTION =
+            "outcome = 'REJECTED' AND abs(extract(epoch FROM statement_timestamp() - claimed_at)) < 5";
     /** One statement, so that a claim and its order are seen together. */
     private static final String QUERY = """
-            SELECT coalesce(c.reservation_id, o.reservation_id), c.outcome, o.active, c.reason, o.status_unknown
-            FROM (SELECT reservation_id, outcome, reason FROM seckill.reservation_claim
+            SELECT coalesce(c.reservation_id, o.reservation_id), c.outcome, o.active, c.reason, o.status_unknown,
+                   c.fresh
+            FROM (SELECT reservation_id, outcome, reason, %s AS fresh FROM seckill.reservation_claim
                   WHERE reservation_id = ANY (?)) AS c
             FULL JOIN (SELECT reservation_id, bool_or(active) AS active, bool_or(active IS NULL) AS status_unknown
                        FROM seckill.order_evidence WHERE reservation_id = ANY (?) GROUP BY reservation_id) AS o
-                ON o.reservation_id COLLATE "C" = c.reservation_id""";
+                ON o.reservation_id COLLATE "C" = c.reservation_id""".formatted(FRESH_REJECTION);
 
     private volatile boolean denied;
 
@@ -79,6 +86,9 @@ final class JdbcOrders {
         }
         if (active != null) {
             return decided("ORDER_CANCELLED", id);
+        }
+        if (row.getBoolean(6)) {
+            return decided("QUEUED", id);
         }
         if (List.of("FENCED", "REJECTED").contains(String.valueOf(row.getString(2)))) {
             return decided(Reservations.ROLLED_BACK.equals(row.getString(4)) ? "ORDER_CANCELLED" : "RELEASING", id);

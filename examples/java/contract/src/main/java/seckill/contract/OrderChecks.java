@@ -25,11 +25,11 @@ final class OrderChecks {
             SELECT id, c.outcome, o.live, id IN (SELECT seckill.accepted_losses(?))
             FROM unnest(?) AS id
             LEFT JOIN (SELECT reservation_id, outcome FROM seckill.reservation_claim
-                       WHERE reservation_id = ANY (?)) AS c ON c.reservation_id = id
+                       WHERE reservation_id = ANY (?) AND NOT (%s)) AS c ON c.reservation_id = id
             LEFT JOIN (SELECT reservation_id, bool_or(active IS NOT FALSE) AS live FROM seckill.order_evidence
                        WHERE reservation_id = ANY (?) GROUP BY reservation_id) AS o
                 ON o.reservation_id COLLATE "C" = id
-            WHERE NOT pg_is_in_recovery()""";
+            WHERE NOT pg_is_in_recovery()""".formatted(JdbcOrders.FRESH_REJECTION);
     private static final int QUERY_PARAMETERS = 4;
     private static final ExecutorService THREADS = Executors.newCachedThreadPool(task -> {
         var thread = new Thread(task, "seckill-order-check");
@@ -40,7 +40,7 @@ final class OrderChecks {
     /**
      * What the primary has of a reservation.
      *
-     * @param claim its outcome; null without a claim
+     * @param claim its outcome; null without a claim, or with a fresh rejection
      * @param live whether an order is not cancelled; null without an order
      * @param accepted whether an operator has accepted the loss of its order, to ship without one
      */

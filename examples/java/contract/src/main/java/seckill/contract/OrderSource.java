@@ -10,7 +10,10 @@ public interface OrderSource {
     /** For a gateway without access to PostgreSQL. */
     OrderSource NONE = reservationIds -> Map.of();
 
-    /** Maps each decided reservation to ORDER_CREATED, ORDER_CANCELLED or RELEASING, and omits the others. */
+    /**
+     * Maps each decided reservation to ORDER_CREATED, ORDER_CANCELLED or RELEASING, and omits the others. A rejection
+     * is QUEUED for its first five seconds, because a failover may still lose it.
+     */
     Map<String, String> outcomes(List<String> reservationIds) throws Redis.Failure;
 
     /**

@@ -46,8 +46,14 @@ final class Search {
 
     /** PostgreSQL's outcome of a reservation replaces what Redis shows. */
     void apply(Map<String, String> outcomes) {
-        outcomes.forEach((id, code) ->
-                findings.set(reservationIds.indexOf(id), Finding.of(new Answer(code, id), true)));
+        outcomes.forEach((id, code) -> {
+            int version = reservationIds.indexOf(id);
+            Rank shown = findings.get(version).rank();
+            boolean redisHasRejection = code.equals("QUEUED") && (shown == Rank.RELEASING || shown == Rank.RELEASED);
+            if (!redisHasRejection) {
+                findings.set(version, Finding.of(new Answer(code, id), true));
+            }
+        });
     }
 
     Finding best() {
