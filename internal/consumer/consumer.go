@@ -177,7 +177,7 @@ func (c *consumer) stop() {
 	}
 
 	leaving.Wait()
-	c.orders.awaitsBackfill.Store(false) // Only a call could correct it, and none is made before a check has passed.
+	c.orders.held.Store(false) // Only a call could correct it, and none is made before a check has passed.
 }
 
 // finishes reports whether work has ended within [stopTimeout].

@@ -38,8 +38,8 @@ type orders struct {
 	db       *pgxpool.Pool
 	status   *status
 
-	// awaitsBackfill is the last call's result, because the login may not read the backfill's state.
-	awaitsBackfill atomic.Bool
+	// held is the last call's result, because the login may not read why PostgreSQL holds all orders back.
+	held atomic.Bool
 	// lacksSetup is the last check's result.
 	lacksSetup atomic.Bool
 	// cutAt is when a call has lost its connection, and stops all calls until a check has passed. A commit that waits for a
@@ -124,7 +124,7 @@ func (o *orders) call(ctx context.Context, body string, lockWait time.Duration) 
 	batch.Queue(placeSQL, body, o.function, lockWait.Milliseconds()).QueryRow(func(row pgx.Row) error { return row.Scan(&outcome) })
 
 	err = conn.SendBatch(ctx, batch).Close()
-	o.awaitsBackfill.Store(hasState(err, backfillState))
+	o.held.Store(hasState(err, heldState))
 
 	if hasState(err, noState, "08") { // A pooler reports its own timeout in class 08.
 		o.cutAt.Store(new(time.Now()))
@@ -144,7 +144,7 @@ func (o *orders) call(ctx context.Context, body string, lockWait time.Duration) 
 // isOutage reports whether every message would fail. It asks the server, because one message can cause the same errors
 // as an outage.
 func (o *orders) isOutage(ctx context.Context, err error) bool {
-	if errors.Is(err, errNotCalled) || hasState(err, backfillState) || o.lacksSetup.Load() {
+	if errors.Is(err, errNotCalled) || hasState(err, heldState) || o.lacksSetup.Load() {
 		return true
 	}
 
@@ -162,7 +162,7 @@ const (
 	readOnlyState         = "25006"
 	lockTimeoutState      = "55P03"
 	statementTimeoutState = "57014"
-	backfillState         = "SK010"
+	heldState             = "SK010"
 	noOutcomeState        = "SK101"
 	overrunState          = "SK104"
 	raisedClass           = "P0"

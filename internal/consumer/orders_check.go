@@ -45,8 +45,9 @@ func (o *orders) check(ctx context.Context) error {
 		return err
 	}
 
-	if o.awaitsBackfill.Load() {
-		return errors.New("no order can be placed until the claims' backfill is complete: finish `reconciler adopt apply`, or follow `reconciler doctor`")
+	if o.held.Load() {
+		return errors.New("PostgreSQL holds all orders back, and no retry is used up. After a failover, that ends by itself within a minute. " +
+			"Otherwise the claims' backfill is incomplete: finish `reconciler adopt apply`, or follow `reconciler doctor`")
 	}
 
 	return nil
