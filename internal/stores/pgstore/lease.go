@@ -57,6 +57,8 @@ type LeaseOptions struct {
 	TakeOver       func(LeaseHolder, error) // called after trying to end a silent holder's session; may be nil
 	TTL            time.Duration            // 0 means [DefaultLeaseTTL]
 	ConnectTimeout time.Duration            // 0 means 3 s
+	// Previous is a lease under which the caller has stopped working. If nobody has held it since, there is nobody to wait for.
+	Previous *Lease
 }
 
 func (o LeaseOptions) withDefaults() LeaseOptions {
@@ -102,6 +104,7 @@ type Lease struct {
 	options LeaseOptions
 	conn    *pgx.Conn
 	started time.Time
+	since   time.Time               // its acquired_at, which tells it from every other term
 	confirm atomic.Pointer[instant] // when the last successful heartbeat was sent
 	stop    context.CancelFunc
 	lost    chan struct{}
@@ -110,7 +113,7 @@ type Lease struct {
 	err     error // of the release
 }
 
-// AcquireLease gets the lease. Without Wait, another holder is a [*LeaseHeldError]. It always
+// AcquireLease gets the lease. Without Wait, another holder is a [*LeaseHeldError]. It
 // waits up to the TTL for a predecessor that did not give the lease back. After [ErrUnavailable],
 // try again: another server may have taken over.
 func AcquireLease(ctx context.Context, o LeaseOptions) (*Lease, error) {
@@ -166,12 +169,13 @@ func (l *Lease) acquire(ctx context.Context) error {
 		return err
 	}
 	sent := l.now()
-	if _, err := l.conn.Exec(ctx, `
+	if err := l.conn.QueryRow(ctx, `
 		INSERT INTO seckill.lease (name, holder, backend_pid, acquired_at, heartbeat_at, ttl)
 		VALUES ($1, $2, pg_backend_pid(), clock_timestamp(), clock_timestamp(), $3 * interval '1 microsecond')
 		ON CONFLICT (name) DO UPDATE SET holder = excluded.holder, backend_pid = excluded.backend_pid,
-			acquired_at = excluded.acquired_at, heartbeat_at = excluded.heartbeat_at, ttl = excluded.ttl, released_at = NULL`,
-		l.options.Name, l.options.Holder, l.options.TTL.Microseconds()); err != nil {
+			acquired_at = excluded.acquired_at, heartbeat_at = excluded.heartbeat_at, ttl = excluded.ttl, released_at = NULL
+		RETURNING acquired_at`,
+		l.options.Name, l.options.Holder, l.options.TTL.Microseconds()).Scan(&l.since); err != nil {
 		return err
 	}
 	l.confirm.Store(&sent)
@@ -233,11 +237,17 @@ func (l *Lease) endIfSilent(ctx context.Context, pid int) (ended bool, err error
 // awaitPredecessor waits until a predecessor has noticed that it lost the lease. It waits at most
 // one TTL by our own clock, because the server's may have been put back.
 func (l *Lease) awaitPredecessor(ctx context.Context) error {
+	var ownTerm time.Time
+	if l.options.Previous != nil {
+		ownTerm = l.options.Previous.since
+		l.options.Previous = nil // or each term would keep all earlier ones in memory
+	}
+
 	for free := time.Now(); ; {
 		var byServer, ttl float64
 		err := l.conn.QueryRow(ctx, `
 			SELECT coalesce(max(extract(epoch FROM heartbeat_at + ttl - clock_timestamp())), 0)::float8, coalesce(max(extract(epoch FROM ttl)), 0)::float8
-			FROM seckill.lease WHERE name = $1 AND released_at IS NULL`, l.options.Name).Scan(&byServer, &ttl)
+			FROM seckill.lease WHERE name = $1 AND released_at IS NULL AND acquired_at <> $2`, l.options.Name, ownTerm).Scan(&byServer, &ttl)
 		if err != nil {
 			return err
 		}

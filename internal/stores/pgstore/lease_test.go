@@ -384,6 +384,41 @@ func TestLeaseAfterACrash(t *testing.T) {
 	}
 }
 
+// A failover ends the holder's session. Orders wait for a daemon then, so it must not wait for itself, but still for others.
+func TestAHolderDoesNotWaitForItsOwnTerm(t *testing.T) {
+	t.Parallel()
+
+	db := newDatabase(t)
+	super := connect(t, db.url)
+	options := pgstore.LeaseOptions{URL: db.as(t, "seckill_daemon"), TTL: time.Hour}
+
+	cutOff := func(lease *pgstore.Lease) {
+		exec(t, super, `SELECT pg_terminate_backend(backend_pid, 60000) FROM seckill.lease`)
+		<-lease.Lost()
+	}
+
+	options.Previous = acquire(t, options)
+	cutOff(options.Previous)
+
+	ctx, cancel := context.WithTimeout(t.Context(), stacktest.Patience)
+	defer cancel()
+
+	second, err := ask(ctx, options)
+	if err != nil {
+		t.Fatalf("after its own term: %v", err)
+	}
+	t.Cleanup(func() { _ = second.Release(context.WithoutCancel(t.Context())) })
+
+	cutOff(second)
+
+	ctx, cancel = context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+
+	if _, err := ask(ctx, options); err == nil {
+		t.Error("it did not wait for the holder of a later term")
+	}
+}
+
 // The holder died with its server. The new server's clock is behind, so the last heartbeat lies in the future. The
 // successor waits for one TTL only.
 func TestLeaseWhileTheClockCatchesUp(t *testing.T) {
