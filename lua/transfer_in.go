@@ -39,11 +39,12 @@ type TransferInArgs struct {
 	Target     int64 // absolute: the units that are to be in after the call
 	Mode       InMode
 	NowMS      int64
+	Label      string // of a stock adjustment; may be empty
 }
 
 // TransferIn raises or lowers the units that the bucket has received to the target. Raise only by units that were
 // seen to have left the donor.
 func (b *Batch) TransferIn(scope reservation.Scope, a TransferInArgs) *Result[TransferReply[TransferInCode]] {
-	argv := []any{a.TransferID, decimal(a.Target), string(a.Mode), decimal(a.NowMS)}
+	argv := []any{a.TransferID, decimal(a.Target), string(a.Mode), decimal(a.NowMS), a.Label}
 	return enqueue(b, transferIn, scope, b.transferKeys(scope, a.TransferID), argv, 4, transferReply(transferInCodes))
 }

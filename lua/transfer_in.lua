@@ -5,6 +5,8 @@
 --
 -- KEYS  1 meta  2 stock  3 transfer marker  4 soldout
 -- ARGV  1 transfer_id  2 target  3 raise or lower  4 now_ms (0: Redis TIME)
+--       5 label of a stock adjustment ('': none), kept in the stock as
+--         adjustment:<transfer_id>, where it is found without the journal
 -- reply {code, in_force, available, initial}: in_force is the amount given so
 --       far, after the call; '' for what is missing
 --   0 MOVED  1 ALREADY: a raise never lowers, a lower never raises
@@ -34,7 +36,7 @@ local function millis(time)
 end
 -- END helpers
 
-if #KEYS ~= 4 or #ARGV ~= 4 then return wrong('ARGV') end
+if #KEYS ~= 4 or #ARGV ~= 5 then return wrong('ARGV') end
 local transfer, target, mode, now = ARGV[1], num(ARGV[2]), ARGV[3], num(ARGV[4])
 if not id(transfer) then return wrong('ARGV[1]') end
 if not target then return wrong('ARGV[2]') end
@@ -75,6 +77,7 @@ if initial + units >= 2^53 then return {5, inForce, available, initial} end
 if units == 0 then return {code, inForce, available, initial} end
 inForce, available, initial = inForce + units, available + units, initial + units
 redis.call('HSET', KEYS[2], 'initial', text(initial), 'available', text(available))
+if ARGV[5] ~= '' then redis.call('HSET', KEYS[2], 'adjustment:' .. transfer, ARGV[5]) end
 redis.call('HSET', KEYS[3], 'leg', 'in', 'amount', text(inForce), 'updated_at_ms', text(now))
 redis.call('PEXPIREAT', KEYS[3], text(retention))
 if available == 0 then

@@ -41,6 +41,7 @@ type TransferOutArgs struct {
 	Target     int64 // absolute: the units that are to be out after the call
 	Mode       OutMode
 	NowMS      int64
+	Label      string // of a stock adjustment; may be empty
 }
 
 // TransferReply is the reply of a leg of a transfer.
@@ -53,7 +54,7 @@ type TransferReply[C ~int64] struct {
 
 // TransferOut raises the units taken from the donor to the target. Commit the journal row first.
 func (b *Batch) TransferOut(scope reservation.Scope, a TransferOutArgs) *Result[TransferReply[TransferOutCode]] {
-	argv := []any{a.TransferID, decimal(a.Target), string(a.Mode), decimal(a.NowMS)}
+	argv := []any{a.TransferID, decimal(a.Target), string(a.Mode), decimal(a.NowMS), a.Label}
 	return enqueue(b, transferOut, scope, b.transferKeys(scope, a.TransferID), argv, 4, transferReply(transferOutCodes))
 }
 

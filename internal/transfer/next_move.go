@@ -69,12 +69,10 @@ type Step struct {
 // Move is the script call of the step; false when there is none.
 func (s Step) Move(t Transfer) (Move, bool) {
 	switch s.Verb {
-	case Begin:
-		return Move{Scope: t.DonorScope(), TransferID: t.ID, Leg: LegOut, Target: s.Target}, true
-	case TopUp:
-		return Move{Scope: t.DonorScope(), TransferID: t.ID, Leg: LegOut, Target: s.Target, Second: true}, true
+	case Begin, TopUp:
+		return Move{Scope: t.DonorScope(), TransferID: t.ID, Label: t.Label(), Leg: LegOut, Target: s.Target, Second: s.Verb == TopUp}, true
 	case Raise:
-		return Move{Scope: t.ReceiverScope(), TransferID: t.ID, Leg: LegIn, Target: s.Target}, t.Receiver != Shop
+		return Move{Scope: t.ReceiverScope(), TransferID: t.ID, Label: t.Label(), Leg: LegIn, Target: s.Target}, t.Receiver != Shop
 	case Lower:
 		return Move{Scope: t.ReceiverScope(), TransferID: t.ID, Leg: LegIn, Target: s.Target, Second: true}, true
 	default:

@@ -159,6 +159,7 @@ func (r Reading) complete() bool {
 type Move struct {
 	Scope      reservation.Scope
 	TransferID string
+	Label      string // see [Transfer.Label]
 	Leg        Leg
 	Target     int64 // absolute
 	// Second chooses the leg's second mode: partial for OUT, lower for IN;

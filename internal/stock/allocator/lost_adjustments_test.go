@@ -9,25 +9,30 @@ import (
 
 func TestLostAdjustmentsMustExplainTheSurplusExactly(t *testing.T) {
 	t.Parallel()
-	type markers = map[int64]map[string]transfer.Marker
-	in := func(units int64) transfer.Marker { return transfer.Marker{Leg: transfer.LegIn, Amount: units} }
-	out := func(units int64) transfer.Marker { return transfer.Marker{Leg: transfer.LegOut, Amount: units} }
+
+	type rows = []transfer.Transfer
+	in := func(id string, units int64) transfer.Transfer {
+		return transfer.Transfer{ID: id, Donor: transfer.Shop, Amount: units, Booked: units}
+	}
+	out := func(id string, units int64) transfer.Transfer {
+		return transfer.Transfer{ID: id, Receiver: transfer.Shop, Amount: units, Booked: units}
+	}
+
 	for name, c := range map[string]struct {
-		markers markers
+		applied rows
 		surplus int64
 		want    string
 	}{
-		"an addition to two buckets":   {markers{0: {"a": in(3)}, 1: {"b": in(2)}}, 5, "[a:0:+3 b:1:+2]"},
-		"an addition and a withdrawal": {markers{0: {"a": in(9), "b": out(4)}}, 5, "[a:0:+9 b:0:-4]"},
-		"one that the journal has":     {markers{0: {"a": in(5), "known": in(5)}}, 5, "[a:0:+5]"},
-		"beside a lost transfer":       {markers{0: {"a": in(5), "b": out(2)}, 1: {"b": in(2)}}, 5, "[a:0:+5]"},
-		"after an obsolete one":        {markers{0: {"a": in(7), "b": in(5)}}, 5, "[b:0:+5]"},
-		"beside a manual edit":         {markers{0: {"a": in(5)}}, 6, "[]"},
-		"only a manual edit":           {markers{0: {"known": in(5)}}, 5, "[]"},
+		"two additions":                {rows{in("b", 2), in("a", 3)}, 5, "[a:+3 b:+2]"},
+		"an addition and a withdrawal": {rows{in("a", 9), out("b", 4)}, 5, "[a:+9 b:-4]"},
+		"one that the journal has":     {rows{in("a", 5), in("known", 5)}, 5, "[a:+5]"},
+		"after an obsolete one":        {rows{in("b", 5), in("a", 7)}, 5, "[b:+5]"},
+		"beside a manual edit":         {rows{in("a", 5)}, 6, "[]"},
+		"only a manual edit":           {rows{in("known", 5)}, 5, "[]"},
 	} {
 		var got []string
-		for _, row := range lostAdjustments(transfer.Version{Transfers: []transfer.Transfer{{ID: "known"}}}, c.markers, c.surplus) {
-			got = append(got, fmt.Sprintf("%s:%d:%+d", row.ID, row.Scope().Bucket, row.Units()))
+		for _, row := range lostAdjustments(transfer.Version{Transfers: rows{{ID: "known"}}}, c.applied, c.surplus) {
+			got = append(got, fmt.Sprintf("%s:%+d", row.ID, row.Units()))
 		}
 		if fmt.Sprint(got) != c.want {
 			t.Errorf("%s: got %v, want %s", name, got, c.want)

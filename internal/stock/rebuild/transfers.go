@@ -96,7 +96,7 @@ func (v *Version) legsToReplay(books transfer.Books, leg transfer.Leg, moved map
 
 		if amount > 0 {
 			partial := leg == transfer.LegOut // a donor with too few units gives what it has
-			moves = append(moves, transfer.Move{Scope: own, TransferID: t.ID, Leg: leg, Target: amount, Second: partial})
+			moves = append(moves, transfer.Move{Scope: own, TransferID: t.ID, Label: t.Label(), Leg: leg, Target: amount, Second: partial})
 		}
 	}
 

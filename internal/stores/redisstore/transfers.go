@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/redis/go-redis/v9"
 
@@ -55,13 +54,13 @@ func (s *Store) MoveUnits(ctx context.Context, moves []transfer.Move) []transfer
 	for i, m := range moves {
 		switch m.Leg {
 		case transfer.LegOut:
-			args := lua.TransferOutArgs{TransferID: m.TransferID, Target: m.Target, Mode: lua.OutWhole}
+			args := lua.TransferOutArgs{TransferID: m.TransferID, Target: m.Target, Mode: lua.OutWhole, Label: m.Label}
 			if m.Second {
 				args.Mode = lua.OutPartial
 			}
 			collect[i] = outcomeOf(batch.TransferOut(m.Scope, args))
 		case transfer.LegIn:
-			args := lua.TransferInArgs{TransferID: m.TransferID, Target: m.Target, Mode: lua.InRaise}
+			args := lua.TransferInArgs{TransferID: m.TransferID, Target: m.Target, Mode: lua.InRaise, Label: m.Label}
 			if m.Second {
 				args.Mode = lua.InLower
 			}
@@ -139,30 +138,35 @@ func (s *Store) TransferMarkers(ctx context.Context, scope reservation.Scope, id
 	return markers, nil
 }
 
-// FindTransferMarkers returns all markers of a version by bucket and id, including those that the journal lacks. It walks
-// all keys of every master.
-func (s *Store) FindTransferMarkers(ctx context.Context, v reservation.VersionID) (map[int64]map[string]transfer.Marker, error) {
-	var mu sync.Mutex
-	ids := map[int64][]string{}
-	beforeBucket, beforeID, _ := strings.Cut(s.keys.Transfer(v.Scope(0), ""), "0}")
-	err := s.scanKeys(ctx, beforeBucket+"*}"+beforeID+"*", func(keys []string) {
-		mu.Lock()
-		defer mu.Unlock()
-		for _, key := range keys {
-			number, id, _ := strings.Cut(strings.TrimPrefix(key, beforeBucket), "}"+beforeID)
-			if bucket, err := reservation.ParseNumber(number); err == nil {
-				ids[bucket] = append(ids[bucket], id)
-			}
-		}
-	})
+// labelPrefix begins the fields of a stock that hold the labels of its adjustments: see lua/transfer_in.lua.
+const labelPrefix = "adjustment:"
+
+// LabelledAdjustments returns the stock adjustments that the buckets remember, whether or not the journal has them.
+func (s *Store) LabelledAdjustments(ctx context.Context, buckets []reservation.Scope) (rows []transfer.Transfer, _ error) {
+	keys, err := s.ScopeKeys(ctx, buckets)
 	if err != nil {
 		return nil, err
 	}
-	markers := map[int64]map[string]transfer.Marker{}
-	for bucket, some := range ids {
-		if markers[bucket], err = s.TransferMarkers(ctx, v.Scope(bucket), some); err != nil {
+
+	for i, bucket := range buckets {
+		var ids []string
+		for field := range keys[i].Stock {
+			if id, isLabel := strings.CutPrefix(field, labelPrefix); isLabel && reservation.ValidateID(id) == nil {
+				ids = append(ids, id)
+			}
+		}
+
+		markers, err := s.TransferMarkers(ctx, bucket, ids)
+		if err != nil {
 			return nil, err
 		}
+
+		for id, marker := range markers {
+			if row, valid := transfer.FromLabel(bucket, id, keys[i].Stock[labelPrefix+id], marker); valid {
+				rows = append(rows, row)
+			}
+		}
 	}
-	return markers, nil
+
+	return rows, nil
 }
