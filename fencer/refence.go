@@ -13,11 +13,17 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Released finds the scopes' RELEASED reservations.
+// Released finds the scopes' reservations that are released, or about to be.
 type Released interface {
 	pgauthority.Released
-	// NeverReleased is true for each scope whose stock is complete and counts no release.
-	NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool
+	pgauthority.Releasing
+	ReleaseTraces(ctx context.Context, scopes []reservation.Scope) []pgauthority.Traces
+}
+
+// Quotas compares the versions' journals with Redis. Where Redis may have more units, the quota is unknown and not enforced.
+type Quotas interface {
+	CompareQuotas(ctx context.Context) error
+	CompareUnknownQuotas(ctx context.Context) error
 }
 
 // Registered compares the registry with what Redis sells.
@@ -35,8 +41,9 @@ type ChangedPostgres interface {
 }
 
 // Refencer lifts the halt after a failover or restore of PostgreSQL. Claims may be lost, so it fences
-// every RELEASED reservation again. If an order got there first, it opens a task. A scope that is done may
-// release while others are not: see [Refencer.Waiting].
+// every REJECTED, RELEASE_PENDING and RELEASED reservation again. If an order got a released unit first, it opens a task.
+// A scope that is done may release while others are not: see [Refencer.Waiting]. Stock adjustments may be lost too, so it
+// then compares the quotas. After a promotion, new orders wait for all that.
 //
 // Held scopes are included, since a fence changes nothing in Redis. Of a lost scope it fences what is
 // left. That scope stays halted ([pgauthority.NotRefenced]), because its data may come back.
@@ -46,6 +53,7 @@ type Refencer struct {
 	Changed    ChangedPostgres
 	Released   Released
 	Registered Registered
+	Quotas     Quotas
 	Scopes     worker.Scopes
 	Tasks      worker.Tasks
 
@@ -60,14 +68,18 @@ type Refencer struct {
 	refenced   int
 }
 
-// Pass does nothing unless a postgres_changed task is open. It resolves the task once all scopes are done
-// and PostgreSQL has not changed again. Calls must not overlap.
+// Pass resolves an open postgres_changed task once all scopes are done and PostgreSQL has not changed again.
+// Without one, it only compares the unknown quotas. Calls must not overlap.
 func (r *Refencer) Pass(ctx context.Context) (*worker.Tally, error) {
 	tally := worker.NewTally()
 	tasks, err := r.Changed.ChangedTasks(ctx)
-	if err != nil || len(tasks) == 0 || r.Observe.Now(ctx) {
+	if err != nil || r.Observe.Now(ctx) {
 		return tally, err
 	}
+	if len(tasks) == 0 {
+		return tally, r.Quotas.CompareUnknownQuotas(ctx)
+	}
+
 	workable, err := r.Scopes.Workable(ctx)
 	if err != nil {
 		return tally, fmt.Errorf("list scopes: %w", err)
@@ -76,8 +88,12 @@ func (r *Refencer) Pass(ctx context.Context) (*worker.Tally, error) {
 	present, lost := sortScopes(workable, tally)
 	present, lost = r.notDone(present), r.notDone(lost)
 	halted := worker.Finish(ctx, r.Tasks, tally) // a scope's own halt must exist before the general one ends for it
-	r.walk(ctx, slices.Concat(r.withReleases(ctx, present), lost), halted, tally)
+	r.walk(ctx, r.plan(ctx, present, lost), halted, tally)
 	if err := tally.Err(); err != nil {
+		return tally, err
+	}
+
+	if err := r.Quotas.CompareQuotas(ctx); err != nil {
 		return tally, err
 	}
 	if err := r.Changed.LiftChanged(ctx, tasks, r.refenced); err != nil {
@@ -109,36 +125,49 @@ func (r *Refencer) notDone(scopes []reservation.Scope) []reservation.Scope {
 	return slices.DeleteFunc(scopes, func(s reservation.Scope) bool { return r.done[s] })
 }
 
-// withReleases returns the scopes that have to be walked. The others are done: a release and its count are one step.
-func (r *Refencer) withReleases(ctx context.Context, scopes []reservation.Scope) (rest []reservation.Scope) {
-	never := r.Released.NeverReleased(ctx, scopes)
+// scopeWalk is a scope with what may have to be fenced in it.
+type scopeWalk struct {
+	scope reservation.Scope
+	pgauthority.Traces
+}
+
+// plan returns the scopes that have to be walked. The others are done: a release and its count are one step.
+func (r *Refencer) plan(ctx context.Context, present, lost []reservation.Scope) (walks []scopeWalk) {
+	traces := r.Released.ReleaseTraces(ctx, present)
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i, scope := range scopes {
-		if never[i] {
+
+	for i, scope := range present {
+		if traces[i] == (pgauthority.Traces{}) {
 			r.done[scope] = true
 		} else {
-			rest = append(rest, scope)
+			walks = append(walks, scopeWalk{scope, traces[i]})
 		}
 	}
-	return rest
+
+	for _, scope := range lost {
+		walks = append(walks, scopeWalk{scope, pgauthority.Traces{Released: true, Undecided: true}})
+	}
+
+	return walks
 }
 
 // walk fences the scopes again. If keep is set, each is done as soon as its own tasks are stored.
-func (r *Refencer) walk(ctx context.Context, scopes []reservation.Scope, keep bool, tally *worker.Tally) {
-	queue := make(chan reservation.Scope, len(scopes))
-	for _, scope := range scopes {
-		queue <- scope
+func (r *Refencer) walk(ctx context.Context, walks []scopeWalk, keep bool, tally *worker.Tally) {
+	queue := make(chan scopeWalk, len(walks))
+	for _, w := range walks {
+		queue <- w
 	}
 	close(queue)
-	worker.SideBySide(min(r.Lanes, len(scopes)), func() {
-		for scope := range queue {
-			own := worker.NewTally()
-			own.Failed(r.fences().Restore(ctx, scope, own))
+
+	worker.SideBySide(min(r.Lanes, len(walks)), func() {
+		for w := range queue {
+			own := r.restore(ctx, w)
 			worker.Finish(ctx, r.Tasks, own)
 
 			r.mu.Lock()
-			r.done[scope] = keep && own.Err() == nil
+			r.done[w.scope] = keep && own.Err() == nil
 			r.refenced += own.Done[pgauthority.DoneRefenced]
 			tally.Seen += own.Seen
 			tally.Did(pgauthority.DoneRefenced, own.Done[pgauthority.DoneRefenced])
@@ -148,8 +177,19 @@ func (r *Refencer) walk(ctx context.Context, scopes []reservation.Scope, keep bo
 	})
 }
 
-func (r *Refencer) fences() pgauthority.Fences {
-	return pgauthority.Fences{Claims: r.Claims, Released: r.Released}
+// restore takes the releasing reservations first, so that it also meets one that is released meanwhile.
+func (r *Refencer) restore(ctx context.Context, w scopeWalk) *worker.Tally {
+	tally := worker.NewTally()
+	fences := pgauthority.Fences{Claims: r.Claims, Released: r.Released}
+
+	if w.Undecided {
+		tally.Failed(fences.RestoreReleasing(ctx, w.scope, r.Released, tally))
+	}
+	if w.Released {
+		tally.Failed(fences.Restore(ctx, w.scope, tally))
+	}
+
+	return tally
 }
 
 // allRegistered looks for versions that a restore has lost from the registry. With one, the halt stays for all

@@ -25,6 +25,9 @@ type changed struct {
 	lacking  []reservation.Scope         // in Redis, but not in the registry
 	unknown  []error                     // failures returned by Unregistered
 
+	releasing  map[reservation.Scope][]string
+	uncompared error // returned by CompareQuotas
+
 	reported map[int64]time.Time // the open tasks, with the last report of a change
 
 	fenced  []string
@@ -78,12 +81,22 @@ func (c *changed) AccountForReleases(ctx context.Context, s reservation.Scope, d
 	return reservation.ReleaseAccount{}, c.broken[s]
 }
 
-func (*changed) NeverReleased(_ context.Context, scopes []reservation.Scope) []bool {
-	return make([]bool, len(scopes))
+func (c *changed) EachReleasing(ctx context.Context, s reservation.Scope, do func(context.Context, []string) error) error {
+	return do(ctx, c.releasing[s])
 }
 
+func (c *changed) ReleaseTraces(_ context.Context, scopes []reservation.Scope) (traces []pgauthority.Traces) {
+	for _, s := range scopes {
+		traces = append(traces, pgauthority.Traces{Released: len(c.released[s]) > 0, Undecided: len(c.releasing[s]) > 0})
+	}
+	return traces
+}
+
+func (c *changed) CompareQuotas(context.Context) error      { return c.uncompared }
+func (*changed) CompareUnknownQuotas(context.Context) error { return nil }
+
 func (c *changed) refencer() *Refencer {
-	return &Refencer{Claims: c, Changed: c, Released: c, Registered: c, Scopes: c, Tasks: c}
+	return &Refencer{Claims: c, Changed: c, Released: c, Registered: c, Quotas: c, Scopes: c, Tasks: c}
 }
 
 // A scope that cannot be read completely holds up no other. Its own releases stay halted until a
@@ -139,6 +152,9 @@ func TestRefencerHaltsOnlyWhatItCannotRead(t *testing.T) {
 				workable: worker.Workable{Scopes: []reservation.Scope{scopeA, scopeB}},
 				broken:   map[reservation.Scope]error{scopeB: errors.New("i/o timeout")},
 			}, false, nil,
+		},
+		"quotas that were not compared": {
+			changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA, scopeB}}, uncompared: errors.New("gone")}, false, nil,
 		},
 		"a halt that was not written": {
 			changed{workable: worker.Workable{Scopes: []reservation.Scope{scopeA}, Missing: []reservation.Scope{scopeB}}, untaken: errors.New("gone")},
@@ -204,22 +220,31 @@ func TestRefencerGoesOnUntilAnotherChange(t *testing.T) {
 	passes("[b]", true)
 }
 
-// counted is a [changed] whose stocks count their releases.
+// counted is a [changed] that notes whose released reservations are walked.
 type counted struct {
 	*changed
 	walked []reservation.Scope
 }
 
-func (c *counted) NeverReleased(_ context.Context, scopes []reservation.Scope) (never []bool) {
-	for _, s := range scopes {
-		never = append(never, len(c.released[s]) == 0)
-	}
-	return never
-}
-
 func (c *counted) AccountForReleases(ctx context.Context, s reservation.Scope, do func(context.Context, []string) error) (reservation.ReleaseAccount, error) {
 	c.walked = append(c.walked, s)
 	return c.changed.AccountForReleases(ctx, s, do)
+}
+
+func TestReleasingReservationsAreFencedWithoutAWalkOfTheReleased(t *testing.T) {
+	c := &counted{changed: &changed{
+		workable:  worker.Workable{Scopes: []reservation.Scope{scopeA, scopeB}},
+		released:  map[reservation.Scope][]string{scopeA: {"released"}},
+		releasing: map[reservation.Scope][]string{scopeA: {"a"}, scopeB: {"b"}},
+		reported:  map[int64]time.Time{1: time.Unix(1, 0)},
+	}}
+	refencer := c.refencer()
+	refencer.Released = c
+
+	_, err := refencer.Pass(t.Context())
+	if err != nil || fmt.Sprint(c.fenced) != "[a released b]" || len(c.walked) != 1 {
+		t.Errorf("fenced %v, walked %v, %v", c.fenced, c.walked, err)
+	}
 }
 
 func TestAScopeGoesOnOnceItIsDone(t *testing.T) {

@@ -192,7 +192,8 @@ func (d *Daemon) wireWorkers() {
 	d.hints = d.newHints()
 	d.refencer = &fencer.Refencer{
 		Observe: actor.Observe, Claims: claims, Changed: claims, Released: d.Redis, Scopes: scopes, Registered: scopes, Tasks: d.Postgres,
-		Lanes: max(d.cfg.Postgres.MaxConns/2, 1), // the workers go on meanwhile
+		Quotas: d.keeper(d.Services),
+		Lanes:  max(d.cfg.Postgres.MaxConns/2, 1), // the workers go on meanwhile
 	}
 	claims.HaltOnly(d.refencer.Waiting)
 	d.transfers = d.newTransfers()

@@ -192,7 +192,8 @@ func loseNewestCommits(t *testing.T, stack *devstack.Stack, h history) {
 	s.eventually(patience, func() error { return s.named("order_after_release", loser) })
 	s.throughPasses(func() error {
 		for _, id := range late {
-			if s.claim(id) != "" || s.status(id) == reservation.StatusReleased {
+			mayBeFenced := s.status(id).Releasing()
+			if (s.claim(id) != "" && !mayBeFenced) || s.status(id) == reservation.StatusReleased {
 				return fmt.Errorf("%s was released while PostgreSQL had changed", id)
 			}
 		}

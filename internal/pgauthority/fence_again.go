@@ -23,6 +23,14 @@ type Released interface {
 	AccountForReleases(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) (reservation.ReleaseAccount, error)
 }
 
+// Releasing finds a scope's REJECTED and RELEASE_PENDING reservations. A damaged index is a *[worker.UnreadableError].
+type Releasing interface {
+	EachReleasing(ctx context.Context, scope reservation.Scope, do func(ctx context.Context, ids []string) error) error
+}
+
+// Traces say which walks of a scope can find something to fence. Both are set if the scope cannot be read.
+type Traces struct{ Released, Undecided bool }
+
 // Claims restores fences. They release nothing, so max_release does not apply.
 type Claims interface {
 	worker.Claims
@@ -48,7 +56,21 @@ func (f Fences) RestoreAndReport(ctx context.Context, scope reservation.Scope, t
 // Restore fences every RELEASED reservation of the scope. If an order got there first, it adds a task to the
 // tally. A scope with damaged keys is halted instead of failing.
 func (f Fences) Restore(ctx context.Context, scope reservation.Scope, tally *worker.Tally) error {
-	err := f.refence(ctx, scope, tally)
+	return haltIfUnreadable(scope, f.refence(ctx, scope, tally), tally)
+}
+
+// RestoreReleasing is [Fences.Restore] for the reservations that still hold their unit, but whose buyers may have heard
+// that there will be no order. An order that got there first keeps that unit, and needs no task.
+func (f Fences) RestoreReleasing(ctx context.Context, scope reservation.Scope, in Releasing, tally *worker.Tally) error {
+	err := in.EachReleasing(ctx, scope, func(ctx context.Context, ids []string) error {
+		_, err := f.fence(ctx, scope, ids, tally)
+		return err
+	})
+
+	return haltIfUnreadable(scope, err, tally)
+}
+
+func haltIfUnreadable(scope reservation.Scope, err error, tally *worker.Tally) error {
 	if unreadable, ok := errors.AsType[*worker.UnreadableError](err); ok {
 		tally.Task(scope, reservation.TaskReleaseStorm, NotRefenced, unreadable.Key)
 		return nil

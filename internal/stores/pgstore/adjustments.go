@@ -66,6 +66,7 @@ func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest) 
 
 // BeginAdjustment puts the rows of a stock adjustment into the journal. For an addition, the same transaction raises the total
 // in shop.stock, which needs seckill_operator. The caller checks that any other stock table has the units.
+// A request without units only writes its rows.
 func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, rows []transfer.Transfer) error {
 	return s.change(ctx, "adjust the stock", func(tx pgx.Tx) error {
 		if err := markAdjusted(ctx, tx, r.Key); err != nil {
@@ -74,7 +75,7 @@ func (s *Store) BeginAdjustment(ctx context.Context, r transfer.SupplyRequest, r
 		if err := checkAdjustment(ctx, tx, r); err != nil {
 			return err
 		}
-		if err := beginRows(ctx, tx, rows); err != nil || r.Units < 0 {
+		if err := beginRows(ctx, tx, rows); err != nil || r.Units <= 0 {
 			return err
 		}
 

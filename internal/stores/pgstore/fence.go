@@ -16,7 +16,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// ReasonRefence marks a fence that replaces a lost claim of a RELEASED reservation. It does not
+// ReasonRefence marks a fence that replaces a lost claim of a released or releasing reservation. It does not
 // count against max_release.
 const ReasonRefence = "release_without_claim"
 
@@ -58,7 +58,7 @@ func (s *Store) Fence(ctx context.Context, reason string, requests []reservation
 	return results, fenceError(err)
 }
 
-// Refence claims RELEASED reservations as FENCED again. That counts as no release.
+// Refence claims released or releasing reservations as FENCED again. That counts as no release.
 func (s *Store) Refence(ctx context.Context, requests []reservation.FenceRequest) ([]reservation.FenceResult, error) {
 	return s.Fence(ctx, ReasonRefence, requests)
 }

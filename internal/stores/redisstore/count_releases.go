@@ -9,8 +9,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/worker"
-	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -22,13 +22,14 @@ func (s *Store) EachReleased(ctx context.Context, scope reservation.Scope, do fu
 	return err
 }
 
-// NeverReleased is part of [fencer.Released]. The first release creates released_total.
-func (s *Store) NeverReleased(ctx context.Context, scopes []reservation.Scope) []bool {
-	never := make([]bool, len(scopes))
+// ReleaseTraces reads what each scope may have to fence again. The first release creates released_total.
+func (s *Store) ReleaseTraces(ctx context.Context, scopes []reservation.Scope) []pgauthority.Traces {
+	traces := make([]pgauthority.Traces, len(scopes))
 	for i, stock := range s.Snapshots(ctx, scopes) {
-		never[i] = stock.Err == nil && stock.Configured() && (stock.ReleasedTotal == 0 || stock.ReleasedTotal == lua.Missing)
+		unknown := stock.Err != nil || !stock.Configured()
+		traces[i] = pgauthority.Traces{Released: unknown || stock.ReleasedTotal > 0, Undecided: unknown || stock.Expiry != 0}
 	}
-	return never
+	return traces
 }
 
 // releasedWalk is what a walk met among the accepted reservations.

@@ -333,10 +333,17 @@
 
 - name: take a scope with releases for one without
   file: internal/stores/redisstore/count_releases.go
-  find: "stock.ReleasedTotal == 0 ||"
-  replace: "stock.ReleasedTotal >= 0 ||"
+  find: "unknown || stock.ReleasedTotal > 0"
+  replace: unknown
   package: internal/daemon
   test: TestOnlyScopesThatAreNotFencedAgainWait
+
+- name: fence only the released reservations again
+  file: fencer/refence.go
+  find: "if w.Undecided {"
+  replace: "if false {"
+  package: fencer
+  test: TestReleasingReservationsAreFencedWithoutAWalkOfTheReleased
 
 - name: let the order of a fenced reservation in
   file: migrations/sql/*.sql

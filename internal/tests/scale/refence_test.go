@@ -25,6 +25,9 @@ func (c *switchedOver) Workable(context.Context) (worker.Workable, error) {
 
 func (*switchedOver) Unregistered(context.Context) ([]reservation.Scope, []error) { return nil, nil }
 
+func (*switchedOver) CompareQuotas(context.Context) error        { return nil }
+func (*switchedOver) CompareUnknownQuotas(context.Context) error { return nil }
+
 func (*switchedOver) ChangedTasks(context.Context) (map[int64]time.Time, error) {
 	return map[int64]time.Time{1: {}}, nil
 }
@@ -51,7 +54,7 @@ func TestScopesThatNeverReleasedAreNotWalked(t *testing.T) {
 	const n = 20
 	halt := &switchedOver{scopes: s.create(n, 1)}
 	s.reserve(halt.scopes, "sold", 2, ordered...)
-	refencer := &fencer.Refencer{Claims: s.postgres, Released: s.redis, Tasks: s.postgres, Changed: halt, Registered: halt, Scopes: halt}
+	refencer := &fencer.Refencer{Claims: s.postgres, Released: s.redis, Tasks: s.postgres, Changed: halt, Registered: halt, Quotas: halt, Scopes: halt}
 	s.wantEach("refencing", n, 1, func() { s.must(errOf(refencer.Pass(t.Context()))) })
 	if !halt.lifted {
 		t.Error("the halt stays")

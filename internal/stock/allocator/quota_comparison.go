@@ -1,0 +1,97 @@
+package allocator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// A failover or restore of PostgreSQL can take stock adjustments out of the journal. A lost withdrawal or withholding leaves
+// Redis with fewer units than the quota, which refuses nobody. After a lost addition, PostgreSQL would refuse buyers whom
+// Redis has rightly admitted. So the quota is enforced only once the journal is known to have all of Redis's units.
+
+// CompareQuotas compares the journal of each live version with Redis, except the imported ones, which have no quota.
+func (k *Keeper) CompareQuotas(ctx context.Context) error {
+	scopes, err := k.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	if err != nil {
+		return err
+	}
+
+	var versions []reservation.VersionID
+
+	for _, s := range scopes {
+		if !s.Imported {
+			versions = append(versions, s.Scope.VersionID())
+		}
+	}
+
+	return k.compareQuotas(ctx, slices.Compact(versions))
+}
+
+// CompareUnknownQuotas repeats the comparison for the versions whose quota it has left unknown.
+func (k *Keeper) CompareUnknownQuotas(ctx context.Context) error {
+	versions, err := k.postgres.UnknownQuotas(ctx)
+	if err != nil {
+		return err
+	}
+
+	return k.compareQuotas(ctx, versions)
+}
+
+func (k *Keeper) compareQuotas(ctx context.Context, versions []reservation.VersionID) error {
+	all, err := k.LiveBooks(ctx, versions)
+	if err != nil {
+		return err
+	}
+
+	var known, unknown []reservation.VersionID
+
+	for v, books := range all {
+		switch covered, err := k.coverRedis(ctx, books); {
+		case err != nil:
+			return fmt.Errorf("compare the quota of %s with Redis: %w", v, err)
+		case covered:
+			known = append(known, v)
+		default:
+			unknown = append(unknown, v)
+		}
+	}
+
+	return errors.Join(k.postgres.MarkQuotasUnknown(ctx, unknown, true), k.postgres.MarkQuotasUnknown(ctx, known, false))
+}
+
+// coverRedis books the adjustments that the journal has lost, and reports whether it now has all of Redis's units.
+func (k *Keeper) coverRedis(ctx context.Context, books transfer.Books) (covered bool, _ error) {
+	if readable := books.Check() == nil; !readable || books.Difference() <= 0 {
+		return readable, nil
+	}
+
+	lost, err := k.LostAdjustments(ctx, books)
+	if err != nil || len(lost) == 0 {
+		return false, nil //nolint:nilerr // a damaged bucket must not keep the orders of all sales waiting
+	}
+
+	// An operator's adjustment also changes the total in shop.stock, which the daemon must not. Repeating it restores both.
+	if slices.ContainsFunc(lost, func(t transfer.Transfer) bool { return t.Kind == "" }) {
+		if reference, err := k.postgres.HasReferenceStock(ctx); err != nil || reference {
+			return false, err
+		}
+	}
+
+	for i := range lost {
+		lost[i].CreatedBy = k.actor
+		lost[i].Reason = "booked again: PostgreSQL had lost it"
+	}
+
+	err = k.postgres.BeginAdjustment(ctx, transfer.SupplyRequest{Key: books.Version.Key}, lost)
+	if errors.Is(err, transfer.ErrSupplyRefused) { // a bucket is closed or held
+		return false, nil
+	}
+
+	return err == nil, err
+}
