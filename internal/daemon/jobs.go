@@ -118,6 +118,9 @@ func (d *Daemon) jobs() []schedule.Job {
 	// It stands first, and so runs at once: the status summary is not complete without it.
 	jobs := []schedule.Job{{Name: JobImpact, Schedule: "@every " + monitor.ImpactInterval.String(), Limit: time.Minute, Run: yielding(impacts)}}
 	for _, w := range d.workers() {
+		if w.name == JobRefence {
+			w.pass = d.refenceAndPromise
+		}
 		jobs = append(jobs, d.workerJob(w))
 	}
 	backlog := func(ctx context.Context) (schedule.Result, error) {

@@ -47,8 +47,11 @@ func (d *Daemon) Run(ctx context.Context) error {
 	d.log.Info("waiting for the lease", "mode", d.cfg.Mode)
 	d.supervisor.Status("waiting for the lease")
 	logged := &rate.Sometimes{Interval: logInterval}
+	var previous *pgstore.Lease
 	for ctx.Err() == nil {
-		lease, err := pgstore.AcquireLease(ctx, d.leaseOptions(ctx, true))
+		options := d.leaseOptions(ctx, true)
+		options.Previous = previous
+		lease, err := pgstore.AcquireLease(ctx, options)
 		if errors.Is(err, pgstore.ErrTransactionPooler) {
 			return err
 		}
@@ -70,6 +73,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 		if err := d.workUnder(ctx, lease, stopped); err != nil {
 			return err
 		}
+		previous = lease
 		if state.get().State == admin.LeaseWaiting {
 			pause(ctx, leaseRetry) // the standby's turn
 		}
@@ -137,6 +141,7 @@ func (d *Daemon) workUnder(ctx context.Context, lease *pgstore.Lease, stopped fu
 	work, cancel := context.WithCancel(ctx)
 	journaling, stopJournal := context.WithCancel(context.WithoutCancel(ctx)) // the last runs end after ctx
 	background.Go(func() { journal.write(journaling) })
+	background.Go(func() { refenceAtOnce(work, scheduler) })
 	background.Go(func() { d.writeAudit(work) })
 	background.Go(func() { d.Monitor.ReadEvictions(work) })
 	background.Go(func() { d.runRequested(work, scheduler, gate) })

@@ -202,28 +202,40 @@ func (s *Scheduler) listed() []*entry {
 
 func (s *Scheduler) records(e *entry) bool { return s.opts.Recorder != nil && !e.job.Auxiliary }
 
-// tick is a scheduled run. Nobody waits for its error, so it is logged.
-func (s *Scheduler) tick(e *entry) {
+// RunEarly makes a scheduled run of a job now, which is gated and logged like any other. It reports whether that is settled:
+// false means that the run has failed or could not begin, and is worth repeating.
+func (s *Scheduler) RunEarly(name string) (settled bool) {
+	s.mu.Lock()
+	e := s.find(name)
+	s.mu.Unlock()
+
+	return e == nil || s.tick(e)
+}
+
+// tick is a scheduled run. Nobody waits for its error, so it is logged. Its result is that of [Scheduler.RunEarly].
+func (s *Scheduler) tick(e *entry) (settled bool) {
 	if e.job.Wanted != nil && !e.job.Wanted() {
-		return
+		return true
 	}
 
 	run, err := s.try(s.base, e, false)
 	log := s.opts.Logger.With("job", e.job.Name)
 	switch {
 	case errors.Is(err, ErrStopped):
-		return
+		return true
 	case errors.Is(err, ErrAlreadyRunning), errors.Is(err, ErrPaused):
 		log.Debug("job skipped", "reason", err)
 	case err != nil:
 		log.Log(s.base, s.failed(e, notRun, slog.LevelWarn), "job not run", "error", err)
 	default:
 		s.logRun(log, e, run)
-		return
+		return run.Err == nil
 	}
 	if s.records(e) {
 		s.opts.Recorder.JobSkipped(e.job.Name, err)
 	}
+
+	return errors.Is(err, ErrPaused)
 }
 
 // try runs the job, unless it is running or the gate refuses.

@@ -174,6 +174,14 @@ func reportDoubts(ctx context.Context, tx pgx.Tx, doubts []reservation.TaskRepor
 	return openTasks(ctx, tx, doubts)
 }
 
+// NoteActing records whether an acting daemon runs now. After a promotion, new orders wait only for one that did.
+func (s *Store) NoteActing(ctx context.Context, acting bool) error {
+	_, err := s.pool.Exec(ctx, `
+		UPDATE seckill.server_identity SET acted_at = CASE WHEN $1 THEN clock_timestamp() END WHERE $1 OR acted_at IS NOT NULL`, acting)
+
+	return failed("note whether a daemon acts", err)
+}
+
 // ServerTime is the server's clock, which windows and retention are measured by.
 func (s *Store) ServerTime(ctx context.Context) (time.Time, error) { return s.serverTime(ctx) }
 

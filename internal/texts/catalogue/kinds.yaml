@@ -154,13 +154,14 @@ postgres_changed:
   means:
     en: >-
       The most recent fences may have been lost. Until the daemon restores them, a late message could create an order
-      for a unit that was already released.
-    zh: 最近写入的禁单标记可能已丢失。在守护进程补设完成之前，已释放的预占仍可能因迟到的消息而成单。
+      for a unit that was already released, and PostgreSQL enforces no quota. After a standby's promotion beside a daemon
+      in `act` mode, new flash-sale orders therefore wait, for at most a minute.
+    zh: 最近写入的禁单标记可能已丢失。在守护进程补设完成之前，已释放的预占仍可能因迟到的消息而成单，PostgreSQL 也不再校验配额。因此，如果备库提升时守护进程正以 `act` 模式运行，新的秒杀订单会先等待，最多一分钟。
   steps:
     - en: >-
         Wait for the `refence` job, which lifts the halt automatically. Check what is blocking it: `reconciler job
-        list`.
-      zh: 等待 `refence` 作业跑完，熔断会自动解除。查看进度或卡点：`reconciler job list`。
+        list`. If it takes longer than a minute, stop the consumers until it is done.
+      zh: 等待 `refence` 作业跑完，熔断会自动解除。查看进度或卡点：`reconciler job list`。如果超过一分钟，请停止消费者，直到作业完成。
     - en: 'Then check that no order was lost: `reconciler reconcile --deep`.'
       zh: 完成后检查是否丢单：`reconciler reconcile --deep`。
   wait:
@@ -175,7 +176,8 @@ postgres_changed/claims_lost:
     en: >-
       The claims table was rewritten or lacks a fence, or this is another database. Maintenance such as `VACUUM FULL` or
       an upgrade does this too, and loses nothing. The daemon fences all released reservations again to be sure.
-    zh: 裁决表被重写或缺少禁单标记，或者数据库已更换。`VACUUM FULL`、升级等维护操作也会如此，且不会丢失数据。为保险起见，守护进程会为所有已释放的预占补设禁单标记。
+      Until then, PostgreSQL enforces no quota.
+    zh: 裁决表被重写或缺少禁单标记，或者数据库已更换。`VACUUM FULL`、升级等维护操作也会如此，且不会丢失数据。为保险起见，守护进程会为所有已释放的预占补设禁单标记；完成之前，PostgreSQL 不校验配额。
 
 postgres_changed/database_changed: {same_as: claims_lost}
 postgres_changed/designated: {same_as: claims_lost}

@@ -1,0 +1,37 @@
+package daemon
+
+import (
+	"context"
+	"time"
+
+	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/worker"
+)
+
+const (
+	// ordersWaitLimit is how long PostgreSQL holds new orders back after a promotion, at most.
+	ordersWaitLimit = time.Minute
+	refenceRetry    = 500 * time.Millisecond
+)
+
+// refenceAtOnce runs the job refence ahead of its schedule, until it has succeeded. A promotion always ends the lease,
+// so orders may be waiting for a new leader.
+func refenceAtOnce(ctx context.Context, s *schedule.Scheduler) {
+	ctx, cancel := context.WithTimeout(ctx, ordersWaitLimit)
+	defer cancel()
+
+	for ctx.Err() == nil && !s.RunEarly(JobRefence) {
+		pause(ctx, refenceRetry)
+	}
+}
+
+// refenceAndPromise is the scheduled pass of the job refence. It also tells PostgreSQL whether a daemon would fence again
+// after a promotion. Orders wait only if one would, so commands and single passes make no such promise.
+func (d *Daemon) refenceAndPromise(ctx context.Context) (*worker.Tally, error) {
+	tally, err := d.refencer.Pass(ctx)
+	if err != nil {
+		return tally, err
+	}
+
+	return tally, d.Postgres.NoteActing(ctx, !d.Stores.Mode.Observes(ctx))
+}
