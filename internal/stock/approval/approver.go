@@ -57,7 +57,7 @@ type Approver struct {
 	otherSides map[int64]bool  // tasks that the same decision has resolved with another one; set by [Approver.Together]
 	resent     map[string]bool // reservations that a search skips; set by [Approver.resolve]
 
-	lostByRow map[reservation.VersionID][]string // the lost orders of each stock row; set by [Approver.Together]
+	lostByRow map[string][]string // the lost orders of each stock row and quota; set by [Approver.Together]
 
 	// Both are set by [Approver.forTask].
 	chosen Action

@@ -15,18 +15,26 @@ import (
 )
 
 // A consumer rejects a message that finds no stock, and a rejection is final. So a lost order, whose buyer may have
-// paid, is resent only if the shop's stock covers it. Other resends get a warning: a release is their only alternative.
+// paid, is resent only if the shop's stock and the quota cover it. Other resends get a warning: a release is their only alternative.
 
-// ShortfallError refuses a resend that the shop's stock cannot cover.
+// ShortfallError refuses a resend that the shop's stock or the version's quota cannot cover.
 type ShortfallError struct {
 	Sale         reservation.VersionID
 	Needed, Free int64 // reservations that need a unit in the shop, and the units that it has
 	Fit          int64 // how many more can be resent now
 	Unrecorded   int64 // units that the buckets have beyond the registry, as after a restore that undid an addition
+	OfQuota      bool  // Free is the room in the quota, which is below zero after late payments
 }
 
 // Text names the shortfall and how to remove it.
 func (e *ShortfallError) Text() texts.Text {
+	if e.OfQuota {
+		return texts.Sentences(
+			texts.Say("approval.resend_beyond_quota", "n", e.Needed-e.Free, "needed", e.Needed, "activity", e.Sale.ActivityID, "sku", e.Sale.SKUID),
+			texts.Say("approval.resend_raise_quota", "units", e.Needed-e.Free, "flags", texts.VersionFlags(e.Sale)),
+			texts.Say("approval.resend_fit", "fit", e.Fit))
+	}
+
 	remedy := texts.Say("approval.resend_raise_total", "units", e.Needed-e.Free)
 	if e.Unrecorded > 0 {
 		remedy = texts.Say("approval.resend_repeat_addition", "units", e.Unrecorded, "flags", texts.VersionFlags(e.Sale))
@@ -76,34 +84,54 @@ func (d stockDemand) shortfall(sale reservation.VersionID) *ShortfallError {
 	return &ShortfallError{Sale: sale, Needed: d.pending + d.lost, Free: d.free, Fit: max(d.spare(), 0)}
 }
 
-// checkResendStock returns a [*ShortfallError] or a warning if the shop's stock may not cover the plan's resends.
+// checkResendStock returns a [*ShortfallError] or a warning if the shop's stock or the quota may not cover the plan's resends.
 func (a *Approver) checkResendStock(ctx context.Context, plan Plan) (texts.Text, error) {
-	ids := plan.resends()
-	if len(ids) == 0 {
+	if len(plan.resends()) == 0 {
 		return texts.Text{}, nil
 	}
 
-	recreates := plan.Task.Kind == reconcile.CheckOrderCreatedWithoutOrder
+	warning, err := a.checkStockRow(ctx, plan)
+	if err != nil || !plan.recreatesOrders() {
+		return warning, err
+	}
+
+	quotaWarning, err := a.checkQuota(ctx, plan)
+	if quotaWarning.EN == warning.EN {
+		return warning, err
+	}
+
+	return texts.Sentences(warning, quotaWarning), err
+}
+
+func (p Plan) recreatesOrders() bool { return p.Task.Kind == reconcile.CheckOrderCreatedWithoutOrder }
+
+func (a *Approver) checkStockRow(ctx context.Context, plan Plan) (texts.Text, error) {
 	row, err := a.stockRowOf(ctx, plan.Scope.VersionID())
+
 	switch {
 	case err != nil:
 		return texts.Text{}, err
-	case row == nil && recreates:
+	case row == nil && plan.recreatesOrders():
 		return texts.Say("approval.resend_stock_unknown"), nil
 	case row == nil:
 		return texts.Text{}, nil
+	default:
+		return a.checkDemand(ctx, plan, row)
 	}
+}
 
+// checkDemand compares the plan's resends with what is free in a row.
+func (a *Approver) checkDemand(ctx context.Context, plan Plan, row *stockRow) (_ texts.Text, err error) {
 	// Lost orders outside the plan compete for the same stock, unless the operator has chosen the buyers by name.
 	var lost []string
 	mayHaveOthers := plan.Truncated || len(row.buckets) > 1
-	if recreates && len(plan.Selection.Reservations) == 0 && mayHaveOthers {
+	if plan.recreatesOrders() && len(plan.Selection.Reservations) == 0 && mayHaveOthers {
 		if lost, err = a.lostOrders(ctx, row); err != nil {
 			return texts.Text{}, err
 		}
 	}
 
-	demand, err := a.readDemand(ctx, row, ids, lost)
+	demand, err := a.readDemand(ctx, row, plan.resends(), lost)
 	if err != nil {
 		return texts.Text{}, err
 	}
@@ -114,12 +142,13 @@ func (a *Approver) checkResendStock(ctx context.Context, plan Plan) (texts.Text,
 // judgeDemand refuses a resend of lost orders that the stock cannot cover, and warns of any other such resend. It also warns
 // if new buyers could take units that the lost orders need: if 2 are left after the resend, but Redis offers 5.
 func (a *Approver) judgeDemand(ctx context.Context, plan Plan, row *stockRow, demand stockDemand) (texts.Text, error) {
-	recreates := plan.Task.Kind == reconcile.CheckOrderCreatedWithoutOrder
+	recreates := plan.recreatesOrders()
 	left := demand.spare() - demand.requested(plan.Selection, len(plan.resends()))
 
 	switch {
 	case left < 0 && recreates:
 		short := demand.shortfall(plan.Scope.VersionID())
+		short.OfQuota = row.isQuota
 		if books, err := a.keeper().Books(ctx, short.Sale); err == nil && books.Check() == nil { // it only refines the advice
 			short.Unrecorded = max(books.Difference(), 0)
 		}
@@ -158,6 +187,7 @@ type stockRow struct {
 	id       reservation.VersionID
 	versions []reservation.VersionID
 	buckets  []reservation.Scope
+	isQuota  bool // it stands for the quota of its one version
 }
 
 // stockRowOf returns nil if no row serves the version.
@@ -194,7 +224,7 @@ func (a *Approver) stockRowOf(ctx context.Context, v reservation.VersionID) (*st
 
 // lostOrders lists the lost orders of all buckets of a stock row, as far as they can be read.
 func (a *Approver) lostOrders(ctx context.Context, row *stockRow) ([]string, error) {
-	if ids, known := a.lostByRow[row.versions[0]]; known {
+	if ids, known := a.lostByRow[fmt.Sprint(row.versions)]; known {
 		return ids, nil
 	}
 
@@ -214,7 +244,7 @@ func (a *Approver) lostOrders(ctx context.Context, row *stockRow) ([]string, err
 	}
 
 	if a.lostByRow != nil {
-		a.lostByRow[row.versions[0]] = ids
+		a.lostByRow[fmt.Sprint(row.versions)] = ids
 	}
 
 	return ids, nil
@@ -229,7 +259,13 @@ func (a *Approver) readDemand(ctx context.Context, row *stockRow, planned, lost 
 
 	ids := slices.Concat(slices.Collect(maps.Keys(pending)), planned, lost)
 	ids = slices.DeleteFunc(ids, func(id string) bool { return reservation.ValidateID(id) != nil })
-	free, unclaimed, err := a.postgres.FreeStock(ctx, row.id, ids)
+
+	read := a.postgres.FreeStock
+	if row.isQuota {
+		read = a.postgres.QuotaRoom
+	}
+
+	free, unclaimed, err := read(ctx, row.id, ids)
 
 	demand := stockDemand{free: free}
 	planned = slices.Sorted(slices.Values(planned))

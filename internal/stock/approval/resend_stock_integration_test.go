@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
@@ -74,6 +75,38 @@ func TestLostOrdersAreResentOnlyAsFarAsTheShopHasStock(t *testing.T) {
 
 	s.exec(`UPDATE shop.stock SET total = total + 2`)
 	wantOutcomes(t, s.mustApprove(task, resend), map[approval.Outcome]int{approval.Applied: 4})
+}
+
+func TestLostOrdersAreResentOnlyAsFarAsTheQuotaHasRoom(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	mq := &broker{}
+	s.approver.SetResender(mq)
+	s.sellOne()
+	s.reserve("ENQUEUED") // its message comes first
+	task := s.loseOrders(5)
+	s.exec(`UPDATE seckill.scope_allocation SET total = 5`)
+
+	_, err := s.approve(task, resend)
+	wantShortfall(t, err, 6, 4, 3)
+
+	if !strings.Contains(err.Error(), "--add 2") {
+		t.Errorf("no advice to raise the quota: %v", err)
+	}
+
+	asManyAsFit := approval.Selection{Action: approval.Resend, Max: 3, Many: true}
+
+	s.exec(`INSERT INTO seckill.server_identity (system_identifier, timeline, wal_position) VALUES (1, 1, '0/0')
+		ON CONFLICT (only_row) DO UPDATE SET system_identifier = 1`)
+	if _, err = s.approve(task, asManyAsFit); !errors.Is(err, pgauthority.ErrPostgresChanged) || len(mq.sent) > 0 {
+		t.Fatalf("while the quota is unknown: sent %v, %v", mq.sent, err)
+	}
+
+	s.exec(`DELETE FROM seckill.server_identity`)
+	if _, err = s.approve(task, asManyAsFit); err != nil || len(mq.sent) != 3 {
+		t.Fatalf("as many as fit: sent %v, %v", mq.sent, err)
+	}
 }
 
 func TestAShortfallAfterALostAdditionAdvisesRepeatingIt(t *testing.T) {

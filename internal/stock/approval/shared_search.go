@@ -29,7 +29,7 @@ func (a *Approver) Together(tasks []pgstore.Task, chosen Action) *Approver {
 
 	with := *a
 	with.otherSides = map[int64]bool{}
-	with.lostByRow = map[reservation.VersionID][]string{}
+	with.lostByRow = map[string][]string{}
 	if len(scopes) > 1 {
 		with.messages = &sharedSearch{source: a.messages, pager: a.redis, scopes: scopes}
 	}

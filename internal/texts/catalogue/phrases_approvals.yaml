@@ -120,6 +120,16 @@ approval.resend_repeat_addition:
     --add {units} --reason "why"`; if the shop has its own stock table, raise that total by {units} first. Cancel any orders that the restore
     has revived, then approve again.
   zh: Redis 中的库存多于 PostgreSQL 的记录。如果数据库恢复撤销了一次追加库存，请用 `reconciler scope supply {flags} --add {units} --reason "理由"` 重做；使用自有库存表时，请先把其总量调高 {units} 件。重新取消因恢复而复活的订单，然后重新批准。
+approval.resend_beyond_quota:
+  en: >-
+    The quota of SKU {sku} in activity {activity} is {n} too small for the {needed} waiting and lost orders. A resend would get buyers
+    rejected permanently.
+  zh: 活动 {activity} 的 SKU {sku} 有 {needed} 笔等待中或丢失的订单，而配额还差 {n} 件。此时重发会让用户被永久拒单。
+approval.resend_raise_quota:
+  en: >-
+    Cancel any orders that a restore has revived. Or pause the sale, and raise its quota with `reconciler scope supply {flags} --add {units}
+    --reason "why"`. Then approve again.
+  zh: 请重新取消因数据库恢复而复活的订单；或者暂停秒杀，用 `reconciler scope supply {flags} --add {units} --reason "理由"` 调高配额。然后重新批准。
 approval.resend_fit:
   en: The stock now covers {fit} of the lost orders.
   zh: 现有库存可承接 {fit} 笔丢失的订单。
