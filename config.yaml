@@ -238,7 +238,8 @@ fencer:
   recheck: 30s
   # Minimum time between sending a message and the early recovery of its unexpired
   # reservation, which records an order or rejection in Redis, and resends a lost message
-  # once. Raise it to give an asynchronous PostgreSQL standby time to catch up.
+  # once. Raise it to 30s only if a failover can lose commits and PostgreSQL shows no
+  # timeline, as on Aurora. That gives the standby time to catch up.
   # 0: do nothing before expiry.
   # Reloadable.
   first_look: 1ms

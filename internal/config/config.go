@@ -356,7 +356,8 @@ type Fencer struct {
 	Recheck time.Duration `yaml:"recheck" reload:"yes"`
 	// Minimum time between sending a message and the early recovery of its unexpired
 	// reservation, which records an order or rejection in Redis, and resends a lost message
-	// once. Raise it to give an asynchronous PostgreSQL standby time to catch up.
+	// once. Raise it to 30s only if a failover can lose commits and PostgreSQL shows no
+	// timeline, as on Aurora. That gives the standby time to catch up.
 	// 0: do nothing before expiry.
 	FirstLook time.Duration `yaml:"first_look" reload:"yes"`
 	// How to handle a reservation whose message is proven absent. resend: resend up to

@@ -195,8 +195,8 @@ func Authority(a servicehealth.Authority) []Row {
 	r.judge("writable", !a.ReadOnly, "it accepts writes", Broken,
 		"it is the primary, but read-only: nothing can be fenced, so no unit is released", remedy(servicehealth.CauseReadOnly))
 	r.judge("wal-functions", a.WALRefusal == "", "timeline and WAL position can be read", Warning,
-		"the server refuses them ("+a.WALRefusal+"): a counter detects restores instead, but cannot distinguish a clone from its original",
-		"run `reconciler postgres designate` after every move to a clone or a restored snapshot")
+		"the server refuses them ("+a.WALRefusal+"): a counter detects restores instead, but cannot distinguish a clone from its original, and orders do not wait after a failover",
+		"run `reconciler postgres designate` after every move to a clone or a restored snapshot. If a failover can lose commits, stop the consumers from your failover hook, and set fencer.first_look to 30s")
 	switch {
 	case a.Objection != "":
 		r.add(decides, Broken, a.Objection+": orders may be missing here, so nothing is released or compared", a.Remedy)

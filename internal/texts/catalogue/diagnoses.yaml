@@ -376,8 +376,8 @@ see the other rows, and check that the login has seckill_daemon or seckill_opera
 it accepts writes: 接受写入
 'it is the primary, but read-only: nothing can be fenced, so no unit is released': 这是主库，但处于只读状态：无法设置禁单标记，因此不会释放库存
 timeline and WAL position can be read: 可以读取时间线和 WAL 位置
-'the server refuses them ({error}): a counter detects restores instead, but cannot distinguish a clone from its original': 服务器拒绝读取（{error}）：改用计数器识别数据恢复，但无法区分克隆库和原库
-run `reconciler postgres designate` after every move to a clone or a restored snapshot: 每次切到克隆库或恢复的快照之后，请执行 `reconciler postgres designate`
+'the server refuses them ({error}): a counter detects restores instead, but cannot distinguish a clone from its original, and orders do not wait after a failover': 服务器拒绝读取（{error}）：改用计数器识别数据恢复，但无法区分克隆库和原库，故障切换后订单也不会等待
+run `reconciler postgres designate` after every move to a clone or a restored snapshot. If a failover can lose commits, stop the consumers from your failover hook, and set fencer.first_look to 30s: 每次切到克隆库或恢复的快照之后，请执行 `reconciler postgres designate`。如果故障切换可能丢失提交，请在切换钩子中停止消费者，并把 fencer.first_look 设为 30s
 '{objection}: orders may be missing here, so nothing is released or compared': '{objection}：本库可能缺少订单，因此不作释放，也不作比对'
 'claims of released reservations may be missing: a late message could still become an order, and releases wait': 已释放预占的裁决可能缺失：迟到的消息仍可能成单，释放暂停中
 let the daemon re-fence them in act mode, or run `reconciler run --once`: 请让守护进程在 act 模式下补设禁单标记，或执行 `reconciler run --once`
