@@ -116,10 +116,51 @@ func (s *Stack) Standby() *Service { return s.Service(standbyName) }
 
 // PromoteStandby makes the standby a primary, with what it has, and returns
 // when it takes writes. The old primary is not touched: kill it first.
-func (s *Stack) PromoteStandby(ctx context.Context) error {
-	svc := s.Standby()
+func (s *Stack) PromoteStandby(ctx context.Context) error { return s.promote(ctx, s.Standby()) }
+
+func (s *Stack) promote(ctx context.Context, svc *Service) error {
 	if err := s.postgresTool(ctx, svc.Dir(), "pg_ctl", "promote", "-w", "-t", strconv.Itoa(int(startLimit.Seconds())), "-D", filepath.Join(svc.Dir(), "data")); err != nil {
 		return fmt.Errorf("promote the standby: %w", err)
 	}
 	return svc.awaitWrites(ctx)
+}
+
+// StopReplication waits until the standby has all commits so far, and kills it. It then lacks every later one.
+func (s *Stack) StopReplication(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
+
+	err := withPostgres(ctx, s.PostgresURL(superuser, superuser), func(conn *pgx.Conn) error {
+		var position string
+		if err := conn.QueryRow(ctx, `SELECT pg_current_wal_insert_lsn()`).Scan(&position); err != nil {
+			return err
+		}
+
+		return poll(ctx, func(ctx context.Context) error { // no row until then
+			return conn.QueryRow(ctx, `SELECT FROM pg_stat_replication WHERE replay_lsn >= $1::pg_lsn`, position).Scan()
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("wait for the standby: %w", err)
+	}
+
+	return s.Standby().Kill()
+}
+
+// FailOver kills the primary, and promotes the standby at its address. It follows [Stack.StopReplication].
+func (s *Stack) FailOver(ctx context.Context) error {
+	svc := s.Postgres()
+	if err := svc.Kill(); err != nil {
+		return err
+	}
+
+	data := filepath.Join(svc.Dir(), "data")
+	if err := errors.Join(os.RemoveAll(data), os.Rename(filepath.Join(s.Standby().Dir(), "data"), data)); err != nil {
+		return fmt.Errorf("move the standby: %w", err)
+	}
+	if err := svc.Start(ctx); err != nil {
+		return err
+	}
+
+	return s.promote(ctx, svc)
 }
