@@ -1000,8 +1000,8 @@ transfer_conflict/marker:
       zh: 查看是哪笔调拨有问题：`reconciler reconcile {version} --checks transfer_conflict`。
     - en: >-
         Stop the program that modified the bucket's `transfer:<id>` key in Redis, and restore the original value. Its
-        `amount` is the number of units that this bucket sent or received. See `docs/operate/stock.md#rules-for-transfers`.
-      zh: 停掉改动该桶 Redis 键 `transfer:<id>` 的程序，并写回原值。其中 `amount` 是该桶已调出或调入的件数。调拨的记账方式见 `docs/operate/stock.md#rules-for-transfers`。
+        `amount` is the number of units that this bucket sent or received. See `docs/reference/sales.md#transfers-between-buckets`.
+      zh: 停掉改动该桶 Redis 键 `transfer:<id>` 的程序，并写回原值。其中 `amount` 是该桶已调出或调入的件数。调拨的记账方式见 `docs/reference/sales.md#transfers-between-buckets`。
 
 transfer_stranded:
   title:
