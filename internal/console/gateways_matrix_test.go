@@ -72,7 +72,7 @@ func (s *staged) reportGateways(t *testing.T) {
 
 	for i := range 12 {
 		report := gatewayreport.Report{
-			Name: fmt.Sprintf("gw-%02d:8644", i), Version: "0.9.0", StartedAt: since, Stopped: i == 0,
+			Name: fmt.Sprintf("gw-%02d:8644", i), Version: "0.9.0", StartedAt: since, SentAt: time.Now(), ServedAt: time.Now(), Stopped: i == 0,
 			Postgres: works, Broker: works, CertificateExpiry: since.AddDate(0, 2, 0),
 			Minutes: []gatewayreport.Counts{{Purchases: gatewayreport.ByCode{"SOLD_OUT": 900, "SYSTEM_BUSY": 7}, Refused: gatewayreport.ByCode{"UNAUTHORIZED": 1}}},
 		}
