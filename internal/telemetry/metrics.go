@@ -16,8 +16,8 @@ const namespace = "seckill"
 
 // Metrics holds the metrics that docs/reference/metrics.md lists. A metric is absent until it is set.
 //
-// No label holds the id of a user, reservation or scope, because their number is unbounded. Jobs are labelled
-// "worker", since Prometheus itself uses "job".
+// No label holds the id of a user, reservation or scope, because their number is unbounded. Only sku_units names
+// SKUs, and at most 100. Jobs are labelled "worker", since Prometheus itself uses "job".
 type Metrics struct {
 	registry *prometheus.Registry
 

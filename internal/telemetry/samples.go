@@ -11,6 +11,7 @@ const (
 	groupRedis       = "redis"
 	groupEvictions   = "evictions"
 	groupStock       = "stock"
+	groupUnits       = "units"
 	groupKeys        = "keys"
 	groupTransfers   = "transfers"
 	groupAdjustments = "supplies"
@@ -24,6 +25,7 @@ const (
 var stockMetrics = []metric{
 	{name: "scopes", help: "Stock buckets within their retention, by state in Redis. missing: Redis has lost it. absent: not in Redis, but given up, held or never opened. unreadable: its node does not answer.", labels: []string{"state"}},
 	{name: "soldout_scopes", help: "Stock buckets within their retention that have no unit available."},
+	{name: "sku_units", help: "Sold and available units of the 100 largest SKUs on sale. The rest are summed under the SKU (others).", labels: []string{"activity", "sku", "state"}},
 	{name: "stock_deviating_scopes", help: "Stock buckets whose initial stock is not available plus reserved units, for example after a manual edit."},
 	{name: "bucket_remaining_variance", help: "Variance of the available units of a version's buckets, of the most uneven version on sale."},
 	{name: "bucket_remaining_spread", help: "Most minus least available units of a version's buckets, of the most uneven version on sale."},
@@ -52,6 +54,23 @@ func (m *Metrics) SetStock(stock Stock) {
 	s.set("bucket_remaining_spread", float64(stock.MostSpread))
 	s.set("bucket_soldout_uneven_seconds", stock.SoldOutUneven.Seconds())
 	m.board.show(groupStock, s)
+}
+
+// SKUUnits are the units of one SKU, or the sum of several.
+type SKUUnits struct {
+	ActivityID, SKUID string
+	Sold, Available   int64
+}
+
+// SetUnits shows the units of these SKUs, and of no others.
+func (m *Metrics) SetUnits(skus []SKUUnits) {
+	s := m.board.sample()
+	for _, sku := range skus {
+		s.set("sku_units", float64(sku.Sold), sku.ActivityID, sku.SKUID, "sold")
+		s.set("sku_units", float64(sku.Available), sku.ActivityID, sku.SKUID, "available")
+	}
+
+	m.board.show(groupUnits, s)
 }
 
 var keyMetrics = []metric{

@@ -150,6 +150,7 @@ func (m *Monitor) MeasureImpact(ctx context.Context, scopes *stores.Scopes) (sch
 		from.Snapshots = m.stores.Redis.Snapshots(ctx, pgstore.ScopesOf(from.Scopes))
 		err = m.recordStock(ctx, registered, from)
 	}
+	m.exportUnits(ctx, from)
 	conditions := map[string]string{}
 	summary := inspect.ReadStatusSummary(ctx, from)
 	for _, c := range summary.Conditions {

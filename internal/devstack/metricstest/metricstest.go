@@ -114,7 +114,9 @@ func (p Page) Check(tb testing.TB, exported map[string]*dto.MetricFamily, ids ..
 		case d.Kind != kind || !slices.Equal(d.Labels, labels):
 			tb.Errorf("%s is a %s with labels %v, the page says %s with %v", name, kind, labels, d.Kind, d.Labels)
 		}
-		checkValues(tb, family, ids)
+		if name != "seckill_sku_units" { // it names a bounded number of SKUs
+			checkValues(tb, family, ids)
+		}
 	}
 }
 
