@@ -89,18 +89,24 @@ func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 		t.Fatal(err)
 	}
 
-	d, err := daemon.Open(t.Context(), daemon.Options{Config: base.Config, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { d.Close(context.WithoutCancel(t.Context())) })
-
-	s := &shop{t: t, daemon: d, db: base.DB, operator: base.Login("seckill_operator")}
+	s := &shop{t: t, daemon: openDaemon(t, base.Config), db: base.DB, operator: base.Login("seckill_operator")}
 	s.redis, _ = base.RedisClient()
 	s.spec = s.sell(stacktest.Scope(t), 7, 200, 2)
 	s.serve(base.Config)
 
 	return s
+}
+
+func openDaemon(t *testing.T, c config.Config) *daemon.Daemon {
+	t.Helper()
+
+	d, err := daemon.Open(t.Context(), daemon.Options{Config: c, Logger: slog.New(slog.DiscardHandler), Metrics: telemetry.NewMetrics("test")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { d.Close(context.WithoutCancel(t.Context())) })
+
+	return d
 }
 
 func consoleSettings(c *config.Config) {

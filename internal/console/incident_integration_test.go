@@ -3,11 +3,15 @@
 package console_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
@@ -46,14 +50,40 @@ func (s *shop) refuseAndRelease(user string) {
 	}
 }
 
+// erase deletes the activity's keys in Redis.
+func (s *shop) erase() {
+	s.t.Helper()
+
+	eraseNode := func(ctx context.Context, node *redis.Client) error {
+		keys, err := node.Keys(ctx, "seckill:{a:"+s.spec.ActivityID+":*").Result()
+		for _, key := range keys {
+			err = errors.Join(err, node.Del(ctx, key).Err())
+		}
+
+		return err
+	}
+
+	var err error
+
+	switch client := s.redis.(type) {
+	case *redis.ClusterClient:
+		err = client.ForEachMaster(s.t.Context(), eraseNode)
+	case *redis.Client:
+		err = eraseNode(s.t.Context(), client)
+	}
+
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
 // loseAndRebuild erases the activity from Redis, and rebuilds it.
 func (s *shop) loseAndRebuild() {
 	s.t.Helper()
 
-	ctx := s.t.Context()
-	s.redis.Del(ctx, s.redis.Keys(ctx, "seckill:{a:"+s.spec.ActivityID+":*").Val()...)
+	s.erase()
 
-	plan, err := s.daemon.Approver().Rebuilder().Run(ctx, s.spec.ActivityID, "olga", "Redis was flushed")
+	plan, err := s.daemon.Approver().Rebuilder().Run(s.t.Context(), s.spec.ActivityID, "olga", "Redis was flushed")
 	if err != nil || !plan.Complete() {
 		s.t.Fatalf("the rebuild: %+v, %v", plan, err)
 	}
@@ -123,6 +153,7 @@ func TestTheSearchAfterARebuild(t *testing.T) {
 	v := s.browser(readToken)
 	reads(t, v.search("ann"), "at an unknown time", "was created")
 	reads(t, v.search("rob"), "The shop refused the order", "risk_control")
+	reads(t, v.search("too-late"), "SOLD_OUT", "only by request id")
 
 	for _, c := range []struct {
 		keep    time.Duration
@@ -182,6 +213,7 @@ func TestASearchHasAnAddressWithoutTheUser(t *testing.T) {
 	}
 	reads(t, v.page(address), id)
 	reads(t, v.page(address+"x"), "has expired", "!"+id)
+	reads(t, s.browser(readToken).search("too-late"), "No match", "SOLD_OUT", "only by request id")
 }
 
 func TestTheSearchNamesAPausedEarlyRecovery(t *testing.T) {

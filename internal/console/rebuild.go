@@ -90,13 +90,24 @@ func (c *Console) rebuildPage(w http.ResponseWriter, r *http.Request) (err error
 	case data.Running && !followed:
 		return c.seeOther(w, r, data.ProgressPath(), "")
 	case !data.Started || !followed:
-		data = rebuildData{Activity: activityID}
-		if data.Plan, err = c.Daemon.Approver().Rebuilder().Preview(r.Context(), activityID); err != nil {
+		if data, err = c.previewRebuild(r.Context(), activityID); err != nil {
 			return err
 		}
 	}
 	c.render(w, r, http.StatusOK, "rebuild", data)
 	return nil
+}
+
+// previewRebuild has no plan while another instance or a command rebuilds the activity. That would look interrupted.
+func (c *Console) previewRebuild(ctx context.Context, activityID string) (data rebuildData, err error) {
+	data.Activity = activityID
+
+	data.Running, err = c.Daemon.Postgres.RebuildRunning(ctx, activityID)
+	if err == nil && !data.Running {
+		data.Plan, err = c.Daemon.Approver().Rebuilder().Preview(ctx, activityID)
+	}
+
+	return data, err
 }
 
 func (c *Console) rebuildActivity(w http.ResponseWriter, r *http.Request) error {

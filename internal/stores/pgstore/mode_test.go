@@ -150,7 +150,7 @@ var free = []string{
 	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
 	// Rebuilds, apart from their start.
-	"AwaitRepairLock", "ClaimsOutsideView", "SoldReservations", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuiltSince",
+	"AwaitRepairLock", "ClaimsOutsideView", "SoldReservations", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuildRunning", "RebuiltSince",
 
 	// Reads about several rounds on one stock row.
 	"ClaimedInRound", "OrdersInRound",

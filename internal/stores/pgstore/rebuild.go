@@ -17,13 +17,22 @@ import (
 // ErrRebuilding means that another process is rebuilding the activity.
 var ErrRebuilding = errors.New("another rebuild is running: wait for it, then see `reconciler status`")
 
+const rebuildLock = "rebuild:"
+
 // LockRebuild admits one rebuild of an activity at a time. Error: [ErrRebuilding].
 func (s *Store) LockRebuild(ctx context.Context, activityID string) (unlock func(), _ error) {
-	unlock, err := s.lockForRebuild(ctx, "rebuild:"+activityID, time.Second) // the server may not have noticed a killed one yet
+	unlock, err := s.lockForRebuild(ctx, rebuildLock+activityID, time.Second) // the server may not have noticed a killed one yet
 	if errors.Is(err, ErrLeaseHeld) {
 		return nil, fmt.Errorf("activity %s: %w", activityID, ErrRebuilding)
 	}
 	return unlock, err
+}
+
+// RebuildRunning reports whether a process holds the lock of [Store.LockRebuild].
+func (s *Store) RebuildRunning(ctx context.Context, activityID string) (bool, error) {
+	running, err := s.runLockHeld(ctx, rebuildLock+activityID)
+
+	return running, failed("look for a running rebuild", err)
 }
 
 // RepairLock names the lock that a reconciliation holds while it repairs an activity.

@@ -42,12 +42,19 @@ func (s *Store) LockAdjustment(ctx context.Context, activityID string) (unlock f
 const rollLock = "roll:"
 
 // RollRunning reports whether a process holds the lock of [Store.LockRoll].
-func (s *Store) RollRunning(ctx context.Context, activityID string) (running bool, err error) {
+func (s *Store) RollRunning(ctx context.Context, activityID string) (bool, error) {
+	running, err := s.runLockHeld(ctx, rollLock+activityID)
+
+	return running, failed("look for a running roll", err)
+}
+
+func (s *Store) runLockHeld(ctx context.Context, name string) (held bool, err error) {
 	err = s.pool.QueryRow(ctx, `
 		SELECT EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND granted AND objsubid = 2
 			AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-			AND classid = $1::bigint::oid AND objid = $2::bigint::oid)`, int64(runLockClass), int64(lockKey(rollLock+activityID))).Scan(&running)
-	return running, failed("look for a running roll", err)
+			AND classid = $1::bigint::oid AND objid = $2::bigint::oid)`, int64(runLockClass), int64(lockKey(name))).Scan(&held)
+
+	return held, err
 }
 
 func (s *Store) lockActivity(ctx context.Context, activityID, holder string, wait time.Duration) (unlock func(), err error) {

@@ -912,8 +912,8 @@ longer_note:
   en: 'Added to each SKU''s end time: `30m`, `2h`, `1h30m`. Or set new times below.'
   zh: 在每个 SKU 各自的结束时间上顺延：`30m`、`2h`、`1h30m`。也可以在下面设置新的时间。
 look_otherwise:
-  en: Ids must be complete and are case-sensitive. Redis deletes a sale when its retention ends. Try the order number or the buyer's user id. A buyer who was turned away, as with SOLD_OUT, is found only by request id.
-  zh: 编号须完整，且区分大小写。秒杀过了保留期，Redis 中就不再有记录。可改用订单号或用户编号再试。被告知售罄（SOLD_OUT）等未排上队的用户，只能按请求编号查找。
+  en: Ids must be complete and are case-sensitive. Redis deletes a sale when its retention ends. Try the order number or the buyer's user id.
+  zh: 编号须完整，且区分大小写。秒杀过了保留期，Redis 中就不再有记录。可改用订单号或用户编号再试。
 look_up:
   en: Look up
   zh: 查询
@@ -1333,6 +1333,9 @@ apply_rebuild:
 rebuild_running:
   en: The rebuild continues if you leave this page.
   zh: 离开本页不会中断重建。
+rebuild_elsewhere:
+  en: Another instance or a command is rebuilding this activity.
+  zh: 另一个实例或命令正在重建此活动。
 rebuild_refresh:
   en: Refresh
   zh: 刷新
@@ -1940,6 +1943,9 @@ total_raised:
 trend_description:
   en: The value over time, excluding sales that could not be read. The table below lists the values.
   zh: 数值随时间的变化，不含无法读取的秒杀。具体数字见下表。
+turned_away:
+  en: A buyer who was turned away, as with `SOLD_OUT`, is found only by request id.
+  zh: 被告知售罄（`SOLD_OUT`）等未排上队的用户，只能按请求编号查找。
 unclear_behind:
   en: Skipped because evidence is missing
   zh: 证据不足而无法判断
