@@ -59,6 +59,10 @@ func TestAShopThatRejectsEverybodyIsReported(t *testing.T) {
 			s.rejectBuyers(100, true)
 			s.exec(`UPDATE shop.stock SET sold = total`)
 		}, 0},
+		"the sale was full": {func(s *sale) {
+			s.rejectBuyers(100, true)
+			s.exec(`ALTER TABLE seckill.reservation_claim DISABLE TRIGGER guard_row; UPDATE seckill.reservation_claim SET reason = 'sale_is_full'`)
+		}, 0},
 		"a buyer has an order in another version": {func(s *sale) {
 			user := s.hash(s.rejectBuyers(100, true)[50])["user_id"]
 			s.exec(`ALTER TABLE shop.orders DISABLE TRIGGER ALL`) // so that the order has no recent claim

@@ -7,7 +7,7 @@ var releaseReasons = map[string]string{
 	"message_lost": "reason.lost", "unsent_absent": "reason.unsent", "consumed_without_claim": "reason.no_order", "release_pending": "reason.declined",
 	"dead_letter": "reason.failed", "dead_letter_approved": "reason.failed_approved", "unsent_approved": "reason.unsent_approved",
 	"force_settled": "reason.forced", "orphan_approved": "reason.orphan", "leaked_approved": "reason.leaked", "lost_order_approved": "reason.order_lost",
-	"order_rolled_back": "reason.rolled_back", "rejected": "reason.rejected",
+	"order_rolled_back": "reason.rolled_back", "rejected": "reason.rejected", reservation.ReasonSaleIsFull: "reason.sale_is_full",
 }
 
 // ReleaseReason explains the cause of a release. It is zero for an unknown one, such as the shop's own text.

@@ -161,7 +161,7 @@ func ReasonText(outcome Outcome, reason string) texts.Text {
 	switch explained := texts.ReleaseReason(reason); {
 	case reason == "":
 		return texts.Say("reason.none")
-	case (outcome == Released || figures.IsRefusal(reason)) && !explained.IsZero():
+	case (outcome == Released || figures.IsRefusal(reason) || reason == reservation.ReasonSaleIsFull) && !explained.IsZero():
 		return explained
 	default:
 		return texts.Verbatim(reason)

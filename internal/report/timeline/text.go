@@ -54,6 +54,8 @@ var phrases = map[string]string{
 	"order_lacks_unit":     "timeline.order_lacks_unit",
 	"order_got_unit":       "timeline.order_got_unit",
 
+	pgstore.ActionRejected + "/" + reservation.ReasonSaleIsFull: "timeline.rejected_full",
+
 	"version_registered":  "timeline.created",
 	"version_rolled":      "timeline.rolled",
 	"version_times":       "timeline.rescheduled",

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // maxClaimsScanned bounds each search for an activity's claims. The indexes order those of all activities by time.
@@ -15,6 +16,12 @@ const maxClaimsScanned = 100_000
 
 // mayBeOfActivity is a condition on a claim, which need not name its activity.
 const mayBeOfActivity = `(activity_id IS NULL OR activity_id = $1)`
+
+// A refusal for the quota says nothing against the consumer or the shop, so these conditions on a claim leave it out.
+const (
+	notForQuota    = `reason IS DISTINCT FROM '` + reservation.ReasonSaleIsFull + `'`
+	rejectedByShop = `outcome = 'REJECTED' AND ` + notForQuota
+)
 
 // unnamedSample is how many of the newest claims that name no SKU are returned. Each must be searched for in every bucket.
 const unnamedSample = 5
@@ -25,7 +32,7 @@ func (s *Store) NewestRejections(ctx context.Context, period time.Duration) ([]R
 		SELECT `+recentClaimColumns+` FROM (
 			SELECT `+claimLocation+`, row_number() OVER (PARTITION BY activity_id, sku_id ORDER BY claimed_at DESC) AS place FROM (
 				SELECT `+claimLocation+` FROM seckill.reservation_claim
-				WHERE outcome = 'REJECTED' AND claimed_at > statement_timestamp() - $1::interval ORDER BY claimed_at DESC LIMIT $2) AS c) AS c
+				WHERE `+rejectedByShop+` AND claimed_at > statement_timestamp() - $1::interval ORDER BY claimed_at DESC LIMIT $2) AS c) AS c
 		WHERE place <= CASE WHEN sku_id IS NULL THEN $3 ELSE 1 END ORDER BY claimed_at DESC`, period, maxClaimsScanned/10, unnamedSample)
 }
 
@@ -45,7 +52,7 @@ func (s *Store) LastOrder(ctx context.Context, activityID string, since time.Tim
 func (s *Store) RejectionsSince(ctx context.Context, activityID string, since time.Time, n int) ([]RecentClaim, error) {
 	from := func(order string) string {
 		return `(SELECT ` + claimLocation + ` FROM (
-			SELECT ` + claimLocation + ` FROM seckill.reservation_claim WHERE outcome = 'REJECTED' AND claimed_at > $2 ORDER BY claimed_at ` + order + ` LIMIT $3) AS c
+			SELECT ` + claimLocation + ` FROM seckill.reservation_claim WHERE ` + rejectedByShop + ` AND claimed_at > $2 ORDER BY claimed_at ` + order + ` LIMIT $3) AS c
 			WHERE ` + mayBeOfActivity + ` ORDER BY claimed_at ` + order + ` LIMIT $4)`
 	}
 	return collect(ctx, s, "list the rejections since the newest order", pgx.RowToStructByPos[RecentClaim],

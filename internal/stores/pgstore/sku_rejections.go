@@ -25,7 +25,7 @@ func (s *Store) CountRejections(ctx context.Context, activityID string, since ti
 	counts, err := collect(ctx, s, "count the rejections of each SKU", pgx.RowToStructByPos[RejectionCount], `
 		WITH scanned AS (
 			SELECT activity_id, sku_id, claimed_at FROM seckill.reservation_claim
-			WHERE outcome = 'REJECTED' AND claimed_at > $2::timestamptz ORDER BY claimed_at DESC LIMIT $3::bigint)
+			WHERE `+rejectedByShop+` AND claimed_at > $2::timestamptz ORDER BY claimed_at DESC LIMIT $3::bigint)
 		SELECT coalesce(sku_id, ''), count(*),
 		       CASE WHEN (SELECT count(*) FROM scanned) < $3 THEN min(claimed_at) - interval '1 microsecond' ELSE $2 END
 		FROM scanned WHERE `+mayBeOfActivity+` GROUP BY 1`, activityID, since, maxClaimsScanned)
@@ -51,7 +51,7 @@ func (s *Store) RejectionsOfSKUs(ctx context.Context, activityID string, since m
 		return `SELECT ` + claimLocation + ` FROM (
 			SELECT ` + claimLocation + `, row_number() OVER (PARTITION BY run.sku ORDER BY claimed_at ` + order + `) AS place
 			FROM (SELECT ` + claimLocation + ` FROM seckill.reservation_claim
-			      WHERE outcome = 'REJECTED' AND claimed_at > (SELECT min(t) FROM unnest($3::timestamptz[]) AS t) ORDER BY claimed_at ` + order + ` LIMIT $4) AS c
+			      WHERE ` + rejectedByShop + ` AND claimed_at > (SELECT min(t) FROM unnest($3::timestamptz[]) AS t) ORDER BY claimed_at ` + order + ` LIMIT $4) AS c
 			JOIN unnest($2::text[], $3::timestamptz[]) AS run (sku, since) ON run.sku = coalesce(sku_id, '') AND claimed_at > run.since
 			WHERE ` + mayBeOfActivity + `) AS c WHERE place <= $5`
 	}

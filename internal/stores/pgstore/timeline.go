@@ -176,7 +176,8 @@ func claimGroups(ctx context.Context, db querier, span activitySpan) ([]AuditGro
 				SELECT subject COLLATE "C" FROM seckill.audit_log WHERE `+auditActivity+` = $1 AND at >= $4 AND action = 'repair_ended'
 				AND detail ->> 'outcome' = 'applied' AND detail ->> 'action' IN ('release', 'adopt', 'fence'))
 			UNION ALL
-			SELECT '`+ActionRejected+`', '`+worker.RecoveredRejected+`', sku_id, activity_version, claimed_at FROM seckill.reservation_claim
+			SELECT '`+ActionRejected+`', CASE WHEN `+notForQuota+` THEN '`+worker.RecoveredRejected+`' ELSE reason END,
+			       sku_id, activity_version, claimed_at FROM seckill.reservation_claim
 			WHERE outcome = 'REJECTED' AND `+ofSpan+`) AS c
 		GROUP BY action, cause, sku_id, activity_version, `+tenSeconds("claimed_at"),
 		span.activityID, span.skus, span.versions, span.since, ReasonRefence)
