@@ -95,7 +95,7 @@ func (g *FenceGate) fenceWithinBudget(ctx context.Context, cases []worker.Case, 
 func (g *FenceGate) fence(ctx context.Context, reason string, cases []worker.Case, fenced *Fenced, tally *worker.Tally) {
 	requests := make([]reservation.FenceRequest, len(cases))
 	for i, c := range cases {
-		requests[i] = reservation.FenceRequest{ID: c.Member().ID, Scope: c.Member().Scope}
+		requests[i] = reservation.FenceRequest{ID: c.Member().ID, Scope: c.Member().Scope, OnlyIfFull: c.RejectsForQuota()}
 	}
 	results, err := g.Claims.Fence(ctx, reason, requests)
 	if err != nil {

@@ -56,8 +56,9 @@ func rejected(c *worker.Case) bool {
 	return c.Input.Member.Reservation.Status == reservation.StatusRejected
 }
 
-// inferred reports whether a release counts toward the limit: neither the consumer nor an operator has asked for it.
-func inferred(c worker.Case) bool { return !c.BeyondLimit && !rejected(&c) }
+// inferred reports whether a release counts toward the limit: neither the consumer nor an operator has asked for it,
+// and PostgreSQL would still take its order.
+func inferred(c worker.Case) bool { return !c.BeyondLimit && !rejected(&c) && !c.RejectsForQuota() }
 
 // recordRejections precedes the fence, so that a crash in between cannot make a rejection count.
 func (g *FenceGate) recordRejections(ctx context.Context, cases []worker.Case) error {
@@ -73,8 +74,12 @@ func (g *FenceGate) recordRejections(ctx context.Context, cases []worker.Case) e
 	return g.Claims.RecordRejections(ctx, ids, g.Max.Window)
 }
 
-// exempts reports whether a release needs no budget, and no other cause halts it.
-func (u ReleaseUse) exempts(c worker.Case) bool { return !inferred(c) && (u.ByLimit || !u.Halted) }
+// exempts reports whether a release needs no budget, and no other cause halts it. Every halt stops the daemon's
+// own rejections.
+func (u ReleaseUse) exempts(c worker.Case) bool {
+	passesHalt := u.ByLimit && !c.RejectsForQuota()
+	return !inferred(c) && (passesHalt || !u.Halted)
+}
 
 // admit returns the cases within the budget. If any exceed it, it opens the task that halts the scope.
 func (g *FenceGate) admit(ctx context.Context, cases []worker.Case, fenced *Fenced, tally *worker.Tally) ([]worker.Case, error) {

@@ -113,3 +113,24 @@ func TestWaitForUnitsOnTheirWayBackEndsWithTheContext(t *testing.T) {
 		}
 	})
 }
+
+func TestARejectionForTheQuotaNeedsNoBudgetButObeysEveryHalt(t *testing.T) {
+	for use, want := range map[ReleaseUse]int{
+		{Fenced: 1_000_000}:           300,
+		{Halted: true}:                0,
+		{Halted: true, ByLimit: true}: 0,
+	} {
+		page := cases(scopeA, reservation.ReasonSaleIsFull, 300)
+		for i := range page {
+			page[i].Input.SaleIsFull = true
+		}
+
+		m := newMassRelease()
+		m.use[scopeA] = use
+		m.results = won(page...)
+
+		if fenced := m.gate.Fence(t.Context(), page, worker.NewTally()); len(fenced.Won) != want || len(m.reports) > 0 {
+			t.Errorf("%+v: %d were fenced and %d halts opened, want %d and none", use, len(fenced.Won), len(m.reports), want)
+		}
+	}
+}

@@ -37,14 +37,19 @@ func (p Policy) HintDelay() EarlyDelay { return EarlyDelay{age: p.FirstLook, set
 func (d EarlyDelay) Resend() time.Duration { return max(d.age, d.settle) }
 
 // PlanEarly returns what early recovery does on the input's evidence, and the Redis time from which it may do so. That
-// is NowMS or later. It allows only those actions of [Decide] that neither fence nor open a task. ok is false if
-// nothing is to be done before the reservation expires.
+// is NowMS or later. It opens no task, and fences only in a full sale. ok is false if nothing is to be done before
+// the reservation expires.
 func PlanEarly(in Input, delay EarlyDelay) (a Action, atMS int64, ok bool) {
+	fencedAsFull := in.Orders.State == OrderFenced && in.Orders.Reason == ReasonSaleIsFull
+
 	switch {
-	case in.Orders.State == OrderExists, in.Orders.State == OrderRejected:
+	case in.Orders.State == OrderExists, in.Orders.State == OrderRejected, fencedAsFull:
 		a = Decide(in)
 		atMS, ok = in.earlyAnswerMS(delay)
 	case in.Orders.State != OrderNone: // fenced, contradictory or unread: that is left to the fencer
+	case in.SaleIsFull:
+		a = in.act(10, VerbRelease, Path(in.Member.Reservation.Status, StatusReleasePending), ReasonSaleIsFull)
+		atMS, ok = in.earlyAnswerMS(delay)
 	case in.Messages.State == MessageAbsent:
 		a = in.resend(cmp.Or(in.Messages.Cause, "message_lost"))
 		atMS, ok = in.EarlyResendMS(EarlyAbsent, delay)

@@ -284,6 +284,8 @@ func (record Record) EditedFrom() (home Scope, accepted bool) {
 type FenceRequest struct {
 	ID    string
 	Scope Scope
+	// OnlyIfFull leaves the reservation undecided unless its version has as many active orders as its quota.
+	OnlyIfFull bool
 }
 
 // FenceResult is the claim in force after a fence was tried.

@@ -138,7 +138,7 @@ func (a actor) act(ctx context.Context, cases []worker.Case, tally *worker.Tally
 		}
 	}
 
-	rejected, cases := worker.SplitByVerb(cases, reservation.VerbCompensate)
+	rejected, cases := worker.Split(cases, (*worker.Case).Releases)
 	lost, ordered := worker.SplitByVerb(cases, reservation.VerbResend)
 
 	a.settler.Settle(ctx, rejected, tally)

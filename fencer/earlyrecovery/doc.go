@@ -1,5 +1,6 @@
 // Package earlyrecovery acts on reservations before they expire, while their buyers are still there. It marks an
-// order in Redis, releases a rejected unit, or resends a message. It never fences: that is the fencer's work, at the expiry.
+// order in Redis, releases a rejected unit, or resends a message. It fences only in a full sale, whose
+// orders PostgreSQL refuses. Other fences are the fencer's work, at the expiry.
 //
 // A claim is the row in PostgreSQL that settles a reservation: ORDER, REJECTED or FENCED. The first two are the consumer's
 // answers, and a reservation with neither is unanswered. A pause is an operator's, and stops a job.

@@ -37,6 +37,8 @@ type Postgres interface {
 	AnswersIn(ctx context.Context, seconds []worker.ClaimSecond, limit int) ([]worker.Answer, error)
 	// BuyersWithOrders returns those of the buyers who have an order for their SKU.
 	BuyersWithOrders(ctx context.Context, activityID string, buyers []worker.SKUBuyer) ([]worker.SKUBuyer, error)
+	// FullVersions returns those of the versions that have as many active orders as their quota.
+	FullVersions(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error)
 }
 
 // Deps are what the [Hints] need.
@@ -54,8 +56,8 @@ type Deps struct {
 // Hints feed the actor with the reservations that have just changed. They follow the new ids in reservation_expiry and
 // the new claims in PostgreSQL.
 //
-// They have three parts, which run side by side so that no release waits for a search of RocketMQ:
-// [Hints.Release], [Hints.Confirm] and [Hints.Resend]. No part may overlap itself.
+// They have four parts, which run side by side so that no release waits for a search of RocketMQ:
+// [Hints.Release], [Hints.Confirm], [Hints.Resend] and [Hints.Reject]. No part may overlap itself.
 // None stores tasks or reports waiting buyers.
 type Hints struct {
 	Deps
@@ -67,7 +69,8 @@ type Hints struct {
 
 	undecided undecided
 	brake     brake
-	backlogs  backlogs // owned by [Hints.Resend]
+	backlogs  backlogs    // owned by [Hints.Resend]
+	counts    orderCounts // owned by [Hints.Reject]
 }
 
 // NewHints returns hints that know nothing yet.
@@ -191,9 +194,7 @@ func (h *Hints) readWithOrders(ctx context.Context, refs []reservation.Ref, chec
 // permitted returns the reservations that no hold protects, or none while the mode or a pause forbids the part's work.
 // Only those count as attempted, so the others are tried as soon as that ends.
 func (h *Hints) permitted(ctx context.Context, refs []reservation.Ref, tally *worker.Tally, furtherJobs ...string) []reservation.Ref {
-	paused := func(job string) bool { return h.Walk.Paused(ctx, job) }
-
-	if len(refs) == 0 || h.actor().forbidden(ctx) || paused(worker.JobEarlyRecovery) || slices.ContainsFunc(furtherJobs, paused) {
+	if len(refs) == 0 || h.stopped(ctx, furtherJobs...) {
 		return nil
 	}
 
@@ -204,6 +205,13 @@ func (h *Hints) permitted(ctx context.Context, refs []reservation.Ref, tally *wo
 	}
 
 	return slices.DeleteFunc(refs, func(ref reservation.Ref) bool { return held[ref.Scope] })
+}
+
+// stopped reports whether the mode or a pause forbids a part's work.
+func (h *Hints) stopped(ctx context.Context, furtherJobs ...string) bool {
+	paused := func(job string) bool { return h.Walk.Paused(ctx, job) }
+
+	return h.actor().forbidden(ctx) || paused(worker.JobEarlyRecovery) || slices.ContainsFunc(furtherJobs, paused)
 }
 
 func refsOf(inputs []reservation.Input) []reservation.Ref {

@@ -32,6 +32,9 @@ type shop struct {
 	obstacle    string // held, observing, or the name of a paused job
 	postgresErr error
 	load        struct{ ids, hashes, records, searched, offsets int }
+
+	full    map[string]bool // by SKU
+	counted int             // versions whose orders were counted
 }
 
 type buyer struct {
@@ -74,6 +77,7 @@ func (s *shop) run(seconds int) {
 		s.hints.Release(s.t.Context())
 		s.hints.Confirm(s.t.Context())
 		s.hints.Resend(s.t.Context())
+		s.hints.Reject(s.t.Context())
 	}
 }
 
@@ -245,6 +249,12 @@ func (s *shop) AnswersIn(_ context.Context, seconds []worker.ClaimSecond, _ int)
 
 func (s *shop) BuyersWithOrders(_ context.Context, _ string, buyers []worker.SKUBuyer) ([]worker.SKUBuyer, error) {
 	return slices.DeleteFunc(buyers, func(b worker.SKUBuyer) bool { return !s.buyers[b.UserID].earlierOrder }), nil
+}
+
+func (s *shop) FullVersions(_ context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
+	s.counted += len(versions)
+
+	return slices.DeleteFunc(slices.Clone(versions), func(v reservation.VersionID) bool { return !s.full[v.SKUID] }), nil
 }
 
 func (s *shop) Groups(context.Context) []worker.Group {

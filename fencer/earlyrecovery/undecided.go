@@ -18,7 +18,8 @@ type undecided struct {
 	answers map[string]*answer
 	listing int // counts the listings
 
-	answeredAt map[string]time.Time // by activity: when a new answer was last seen
+	answeredAt map[string]time.Time                // by activity: when a new answer was last seen
+	orderedAt  map[reservation.VersionID]time.Time // when a member's order was last seen, if within [answerPatience]
 }
 
 // A member is a reservation that was in reservation_expiry.
@@ -71,6 +72,7 @@ func (u *undecided) reset() {
 	u.members = nil
 	u.answers = nil
 	u.answeredAt = nil
+	u.orderedAt = nil
 }
 
 // update adds new answers, and a listing that was made after they were read. It returns the SKUs with a new order.
@@ -82,6 +84,7 @@ func (u *undecided) update(found listing, answers []worker.Answer) (ordered map[
 		u.members = map[string]*member{}
 		u.answers = map[string]*answer{}
 		u.answeredAt = map[string]time.Time{}
+		u.orderedAt = map[reservation.VersionID]time.Time{}
 	}
 
 	now := time.Now()
@@ -106,6 +109,10 @@ func (u *undecided) update(found listing, answers []worker.Answer) (ordered map[
 		if m := u.members[a.ID]; m != nil {
 			of = skuOf(m.Scope)
 			m.searched = true
+
+			if a.Outcome == reservation.OutcomeOrder {
+				u.orderedAt[m.Scope.VersionID()] = now
+			}
 		}
 
 		u.answeredAt[of.activityID] = now
@@ -130,6 +137,7 @@ func (u *undecided) prune(found listing, now time.Time) {
 		return now.Sub(a.dueAt) > claimWindow || (knowsAll && u.members[id] == nil)
 	})
 	maps.DeleteFunc(u.answeredAt, func(_ string, at time.Time) bool { return now.Sub(at) > maxBacklogAge })
+	maps.DeleteFunc(u.orderedAt, func(_ reservation.VersionID, at time.Time) bool { return now.Sub(at) >= answerPatience })
 }
 
 // finish stops following reservations.
@@ -187,6 +195,42 @@ func (u *undecided) newestUnanswered() map[sku]int64 {
 	}
 
 	return newestMS
+}
+
+// unansweredRefs are reservations without an answer, and when the oldest of them was listed.
+type unansweredRefs struct {
+	refs  []reservation.Ref
+	since time.Time
+}
+
+// stalledVersions returns the reservations that have had no answer for minAge after they were first listed. It leaves out
+// the versions that have just got an order: their buyers only wait in a backlog.
+func (u *undecided) stalledVersions(minAge time.Duration) map[reservation.VersionID]*unansweredRefs {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	now := time.Now()
+	all := map[reservation.VersionID]*unansweredRefs{}
+
+	for id, m := range u.members {
+		version := m.Scope.VersionID()
+		if _, selling := u.orderedAt[version]; selling || u.answers[id] != nil || now.Sub(m.listedAt) < minAge {
+			continue
+		}
+
+		of := all[version]
+		if of == nil {
+			of = &unansweredRefs{since: m.listedAt}
+			all[version] = of
+		}
+
+		of.refs = append(of.refs, m.Ref)
+		if m.listedAt.Before(of.since) {
+			of.since = m.listedAt
+		}
+	}
+
+	return all
 }
 
 // waiting describes the buyers without an answer, of an activity or a consumer group.

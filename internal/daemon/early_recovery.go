@@ -20,6 +20,7 @@ const (
 	HintRelease = JobEarlyRecovery + "/release"
 	HintConfirm = JobEarlyRecovery + "/confirm"
 	HintResend  = JobEarlyRecovery + "/resend"
+	HintReject  = JobEarlyRecovery + "/reject"
 )
 
 // newHints gives them stores without metrics, so that their failed reads raise no alert.
@@ -96,6 +97,7 @@ func (d *Daemon) hintJobs() []schedule.Job {
 		d.hintJob(HintRelease, 31*percent, d.hints.Release),
 		d.hintJob(HintConfirm, 37*percent, d.hints.Confirm),
 		d.hintJob(HintResend, 43*percent, d.hints.Resend),
+		d.hintJob(HintReject, 47*percent, d.hints.Reject),
 	}
 }
 
@@ -105,7 +107,8 @@ func (d *Daemon) hintJob(name string, offset time.Duration, part func(context.Co
 			return worker.NewTally()
 		}
 
-		work := &redisstore.Work{Yields: true, Limit: earlyRecoveryYield, Holds: d.scopes.Held, Releases: name == HintRelease, Confirms: name == HintConfirm}
+		releases := name == HintRelease || name == HintReject
+		work := &redisstore.Work{Yields: true, Limit: earlyRecoveryYield, Holds: d.scopes.Held, Releases: releases, Confirms: name == HintConfirm}
 		tally := part(work.In(ctx))
 
 		d.recordPass(tally)

@@ -16,7 +16,7 @@ import (
 
 // followHints runs each part once.
 func (s *sale) followHints(d *daemon.Daemon) (err error) {
-	for _, part := range []string{daemon.HintRelease, daemon.HintConfirm, daemon.HintResend} {
+	for _, part := range []string{daemon.HintRelease, daemon.HintConfirm, daemon.HintResend, daemon.HintReject} {
 		_, failure := d.Step(s.t.Context(), part)
 		err = errors.Join(err, failure)
 	}

@@ -24,6 +24,11 @@ func (c Case) Releases() bool {
 	return c.Action.Verb == reservation.VerbRelease || c.Action.Verb == reservation.VerbCompensate
 }
 
+// RejectsForQuota reports whether the decision fences the reservation because its version is full.
+func (c Case) RejectsForQuota() bool {
+	return c.Input.SaleIsFull && c.Action.Verb == reservation.VerbRelease
+}
+
 // Repeats reports whether the decision is an early resend of a message that was consumed without a claim.
 func (c Case) Repeats() bool {
 	return c.Action.Verb == reservation.VerbResend && c.Action.Cause == CauseConsumed

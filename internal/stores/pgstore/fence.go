@@ -26,7 +26,8 @@ const fenceRetries = 5
 
 // Fence claims the reservations as FENCED and returns the claim in force for each: the first claim
 // wins. An id that has an order comes back as ORDER. Known is false if a consumer's open
-// transaction holds the id, or if its orders contradict its claim.
+// transaction holds the id, if its orders contradict its claim,
+// or if its request is only for a full version and that has room.
 //
 // After a lock timeout each id gets its own transaction, so that one hung consumer holds up no
 // other. With an error, the results still show what was committed. Errors: [*pgauthority.FenceNotReadyError],
@@ -43,9 +44,10 @@ func (s *Store) Fence(ctx context.Context, reason string, requests []reservation
 		return results, fmt.Errorf("fence reservations: %w", err)
 	}
 	reason = storable(reason) // it may come from a hash in Redis
-	known, err := s.fencePage(ctx, reason, requests)
+	full := s.fullnessFor(requests)
+	known, err := s.fencePage(ctx, reason, requests, full)
 	if sqlState(err) == stateLockTimeout && len(requests) > 1 {
-		known, err = s.fenceOneByOne(ctx, reason, requests)
+		known, err = s.fenceOneByOne(ctx, reason, requests, full)
 	}
 	for i, r := range requests {
 		if result, ok := known[r.ID]; ok {
@@ -81,7 +83,12 @@ func (s *Store) FenceMissingOrders(ctx context.Context, scope reservation.Scope,
 }
 
 // fencePage fences in one transaction, and retries after a deadlock or a serialization failure.
-func (s *Store) fencePage(ctx context.Context, reason string, requests []reservation.FenceRequest) (map[string]reservation.FenceResult, error) {
+func (s *Store) fencePage(ctx context.Context, reason string, requests []reservation.FenceRequest, full *fullness) (map[string]reservation.FenceResult, error) {
+	requests, err := full.justified(ctx, requests)
+	if err != nil || len(requests) == 0 {
+		return nil, err
+	}
+
 	ids, tags := make([]string, len(requests)), make([]string, len(requests))
 	for i, r := range requests {
 		ids[i], tags[i] = r.ID, r.Scope.Tag()
@@ -141,8 +148,8 @@ func fenceError(err error) error {
 }
 
 // DaemonFences counts what each scope has used of max_release: its fences within the window, but
-// not those before an operator last decided its release_storm of that cause, nor those of rejections
-// and approved releases. A decision in the future, after the clock was put back, is ignored.
+// not those before an operator last decided its release_storm of that cause, nor those of rejections,
+// full sales and approved releases. A decision in the future, after the clock was put back, is ignored.
 // Otherwise nothing would count until then.
 func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]int64, error) {
 	const action = "count the fences of the window"
@@ -161,7 +168,7 @@ func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, wi
 		       (SELECT count(*) FROM seckill.reservation_claim AS c
 		        WHERE c.outcome = 'FENCED' AND c.activity_id = s.activity_id AND c.sku_id = s.sku_id
 		          AND c.activity_version = s.activity_version AND c.bucket_id = s.bucket_id
-		          AND c.claimed_at > s.since AND c.reason IS DISTINCT FROM $7 AND NOT `+rejectedInRedis+`
+		          AND c.claimed_at > s.since AND c.reason IS DISTINCT FROM $7 AND `+notForQuota+` AND NOT `+rejectedInRedis+`
 		          AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.reservation_id = c.reservation_id))
 		FROM s`,
 		parts.activities, parts.skus, parts.versions, parts.buckets, window.Microseconds(), reservation.TaskReleaseStorm, ReasonRefence, parts.tags,
@@ -183,11 +190,11 @@ func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, wi
 // consumer locks many. The rest of the page is then left for later.
 const maxHeld = 8
 
-func (s *Store) fenceOneByOne(ctx context.Context, reason string, requests []reservation.FenceRequest) (map[string]reservation.FenceResult, error) {
+func (s *Store) fenceOneByOne(ctx context.Context, reason string, requests []reservation.FenceRequest, full *fullness) (map[string]reservation.FenceResult, error) {
 	known := make(map[string]reservation.FenceResult, len(requests))
 	held := 0
 	for _, r := range requests {
-		one, err := s.fencePage(ctx, reason, []reservation.FenceRequest{r})
+		one, err := s.fencePage(ctx, reason, []reservation.FenceRequest{r}, full)
 		if sqlState(err) == stateLockTimeout {
 			if held++; held == maxHeld {
 				return known, nil

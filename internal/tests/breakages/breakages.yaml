@@ -1361,7 +1361,7 @@
 
 - name: let an approval beyond the limit pass every halt
   file: compensator/max_release.go
-  find: " && (u.ByLimit || !u.Halted)"
+  find: " && (passesHalt || !u.Halted)"
   replace: ""
   package: internal/daemon
   test: TestOneApprovalReleasesAllDeclinedBuyersThatWait

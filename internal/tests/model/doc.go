@@ -9,6 +9,7 @@
 //	early_resend_test.go  the resends before the expiry, of a lost or a consumed message
 //	returns_test.go       the units of cancelled orders, also of those that are paid after all
 //	late_payments_test.go orders that are paid after a close or a roll
+//	quota_test.go         the check of the quota at an order's commit, and the daemon's rejection
 //	recipients_test.go    the units that such orders get from another bucket
 //	stock_rule_test.go    withholding, returning and restoring, by two writers and under a wrong order view
 //	rounds_test.go        the quotas after a roll, and late payments of the old round
