@@ -19,11 +19,13 @@ const (
 )
 
 // recordPass counts a pass in the metrics, and queues its resends and releases for the audit trail.
+// Releases in a full sale also ask for [RepairFullSales].
 func (d *Daemon) recordPass(tally *worker.Tally) {
 	d.Monitor.Decided(tally)
 	if len(tally.Recovered) == 0 {
 		return
 	}
+	d.fullSales.add(tally.Recovered)
 	d.auditQueue.add(tally.Recovered)
 	select {
 	case d.auditQueued <- struct{}{}:

@@ -96,6 +96,7 @@ type Daemon struct {
 	compensator   *compensator.Compensator
 	refencer      *fencer.Refencer
 	transfers     transfers
+	fullSales     fullSales
 	auditQueue    auditQueue
 	auditQueued   chan struct{} // wakes [Daemon.writeAudit]
 	approver      *approval.Approver

@@ -142,6 +142,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		schedule.Job{Name: JobSamples, Schedule: "@every 1m", Limit: time.Minute, Quiet: []string{"kept"}, Run: yielding(d.Monitor.Samples)},
 		schedule.Job{Name: JobProbe, Schedule: "@every 30s", Limit: 30 * time.Second, Run: yielding(probe)})
 	jobs = append(jobs, d.hintJobs()...)
+	jobs = append(jobs, d.fullSalesJobs()...)
 
 	detectors := d.detectors()
 	for i, job := range jobs {

@@ -162,7 +162,7 @@ func countResult(c Case, applied []reservation.Applied, tally *Tally) bool {
 }
 
 func releaseOf(c Case) Recovery {
-	release := Recovery{Scope: c.Member().Scope, Released: true, Cause: c.Action.Cause}
+	release := Recovery{Scope: c.Member().Scope, Released: true, Cause: c.Action.Cause, SaleIsFull: c.Action.Cause == reservation.ReasonSaleIsFull}
 	switch c.Input.Orders.State {
 	case reservation.OrderRejected: // the cause may be the shop's own text
 		release.Declined, release.Cause = true, RecoveredRejected

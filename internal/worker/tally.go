@@ -47,6 +47,8 @@ type Recovery struct {
 	Released bool // or else resent
 	Declined bool // the shop asked for the release
 	Cause    string
+
+	SaleIsFull bool // the release follows a refusal for the quota, by a consumer or the daemon
 }
 
 // RecoveredRejected is the cause of a [Recovery] after the shop's rejection. Others have the cause of their decision.

@@ -115,14 +115,20 @@ func (h *handOver) openIn(v reservation.VersionID) (open []int) {
 
 // runPaired repeats rounds until no sequence finds a taker. Each reads the takers again, since new ones may have come.
 func (h *handOver) runPaired(ctx context.Context) {
-	var all []reservation.VersionID
+	var all, full []reservation.VersionID
 	for _, sequence := range h.sequences {
-		if id, frees := freesIn(sequence); frees && !slices.Contains(all, id) {
+		id, frees := freesIn(sequence)
+		if frees && !slices.Contains(all, id) {
 			all = append(all, id)
+		}
+		if frees && sequence[len(sequence)-1].Reason == reservation.ReasonSaleIsFull && !slices.Contains(full, id) {
+			full = append(full, id)
 		}
 	}
 
-	h.noteLostOrders(ctx, all) // orders that Redis has lost in a failover are takers too
+	// Orders that have lost their unit in Redis are takers too.
+	h.serveFull(ctx, full)
+	h.noteLostOrders(ctx, all)
 
 	for versions := all; len(versions) > 0; {
 		var err error

@@ -13,12 +13,14 @@ import (
 // lostOrders lets a [Keeper] find the orders that a failover has left without a unit, before a reconciliation does. Until
 // then each of their units would be sold, refused and released every second, which soon halts the releases.
 //
-// The sign is a unit that comes free while the shop is sold out. That never happens in a healthy sale. The zero value
-// is ready, and only remembers when it has looked.
+// The signs are a buyer who is refused because the sale is full, and a unit that comes free while the shop is sold out.
+// Neither happens in a healthy sale. The zero value is ready, and only remembers when it has looked.
 type lostOrders struct {
 	mu       sync.Mutex
 	asked    time.Time
 	searched map[reservation.VersionID]time.Time
+
+	restUntil time.Time // of the searches in full sales
 }
 
 const (
@@ -28,6 +30,8 @@ const (
 	// reconciliation, and their limit on releases is high.
 	mostSearched = 50_000
 	searchPage   = 1000
+	// restPerSearch times its duration follows a search in a full sale. So they delay releases by a tenth at most.
+	restPerSearch = 9
 )
 
 func (l *lostOrders) mayAsk() bool {
@@ -52,6 +56,38 @@ func (l *lostOrders) maySearch(v reservation.VersionID) bool {
 	}
 	l.searched[v] = time.Now()
 	return true
+}
+
+func (l *lostOrders) rests() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	return time.Now().Before(l.restUntil)
+}
+
+func (l *lostOrders) restAfter(began time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	l.restUntil = time.Now().Add(min(restPerSearch*time.Since(began), searchEvery))
+}
+
+// serveFull finds the orders that lack a unit in versions that have refused a buyer for their quota, and gives them the
+// units that are still on sale. A reconciliation follows such a refusal, and reports whatever fails here.
+func (k *Keeper) serveFull(ctx context.Context, versions []reservation.VersionID) {
+	if k.lost == nil || len(versions) == 0 || k.lost.rests() {
+		return
+	}
+	defer k.lost.restAfter(time.Now())
+
+	stocks, _ := k.postgres.Stocks(ctx, versions)
+	for v, stock := range stocks {
+		if stock.Quota <= mostSearched {
+			_ = k.noteLacking(ctx, v)
+		}
+	}
+
+	_ = k.Serve(ctx, versions)
 }
 
 // noteLostOrders is only a head start on the reconciliation, which meets and reports whatever fails here.
