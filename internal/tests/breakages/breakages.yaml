@@ -352,6 +352,20 @@
   package: migrations
   test: TestOrderTriggerByStatement
 
+- name: let an order exceed the quota
+  file: migrations/sql/*.sql
+  find: IF counted.room < 0 THEN
+  replace: IF counted.room < -1 THEN
+  package: migrations
+  test: TestPlaceOrderRecordsTheRefusalOfAFullSale
+
+- name: reject a buyer although the sale has room again
+  file: internal/stores/pgstore/full_versions.go
+  find: return r.OnlyIfFull && !slices.Contains(f.full, r.Scope.VersionID())
+  replace: return false
+  package: internal/stores/pgstore
+  test: TestOnlyAVersionThatIsFullNowIsFencedForItsQuota
+
 - name: compensate from ENQUEUED
   file: lua/compensate.lua
   find: if status ~= 'REJECTED' and
