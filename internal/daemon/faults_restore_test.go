@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -170,8 +171,12 @@ func loseNewestCommits(t *testing.T, stack *devstack.Stack, h history) {
 			t.Fatalf("the claim of %s is %s: nothing was lost", id, got)
 		}
 	}
-	loser := gone[0]
-	s.mustOrder(loser) // its message was under way all along
+	loser := gone[0] // its message was under way all along
+	if refusal, is := errors.AsType[*pgconn.PgError](s.order(loser)); !is || refusal.Code != "SK010" {
+		t.Fatalf("an order before the daemon is back: %v, want SK010", refusal)
+	}
+	s.exec(`SELECT setval('seckill.orders_held_since', last_value - 60) FROM seckill.orders_held_since`) // the wait runs out
+	s.mustOrder(loser)
 	late := []string{s.lost(), s.expired("RELEASE_PENDING")}
 	s.exec(`ALTER ROLE ` + login + ` CONNECTION LIMIT -1`)
 

@@ -154,8 +154,8 @@ func TestChangedPostgresHaltsUntilEverythingIsFencedAgain(t *testing.T) {
 	s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(unknown), "state", "ACTIVE")
 	s.redis.Set(t.Context(), reservation.DefaultKeyspace.CurrentVersion(unknown.ActivityID), unknown.Version, time.Hour)
 	s.passes(d, 2)
-	if got := s.status(late); got != reservation.StatusReleasePending || s.claim(late) != "" {
-		t.Errorf("while halted: status %s, claim %q; want nothing released", got, s.claim(late))
+	if got := s.status(late); got != reservation.StatusReleasePending || s.claim(late) != reservation.OutcomeFenced {
+		t.Errorf("while halted: status %s, claim %q; want it fenced again, and not released", got, s.claim(late))
 	}
 	if got := s.status(ordered); got != reservation.StatusOrderCreated {
 		t.Errorf("an order is %s in Redis, want ORDER_CREATED: that gives nothing back", got)

@@ -24,7 +24,7 @@ const failoverUnits = 6
 // A lostAnswers is what a failover loses, and what the consumer does before the daemon is back.
 type lostAnswers struct {
 	rejection   bool // the first buyer was refused, and the unit was sold again
-	redelivered bool // the new primary gets every message again, and refuses nobody who fits the stock row
+	redelivered bool // the new primary gets every message again, and refuses nobody who fits the stock row and the quota
 	largeRow    bool // the stock row exceeds the sale
 }
 
@@ -81,8 +81,7 @@ func TestSlowAFailoverAfterTheHintsEndsAsBesideAMarkingConsumer(t *testing.T) {
 			t.Errorf("%+v ends differently (-marking consumer +early recovery):\n%s", lost, diff)
 		}
 
-		oversold := lost.rejection && lost.largeRow
-		if (fast.Orders > failoverUnits) != oversold || slices.Contains(fast.Tasks, "oversold") != oversold {
+		if fast.Orders > failoverUnits || slices.Contains(fast.Tasks, "oversold") {
 			t.Errorf("%+v: %d orders for %d units, and tasks %v", lost, fast.Orders, failoverUnits, fast.Tasks)
 		}
 
@@ -153,7 +152,7 @@ func (s *failoverSale) carryOn(host string) (end failoverEnd) {
 			refusals = errors.Join(refusals, s.order(id))
 		}
 
-		if (refusals != nil) != (s.rejection && !s.largeRow) {
+		if (refusals != nil) != s.rejection {
 			s.t.Fatalf("%+v: the redelivery ends with %v", s.lostAnswers, refusals)
 		}
 	}

@@ -32,8 +32,8 @@ func TestOnlyScopesThatAreNotFencedAgainWait(t *testing.T) {
 	if err != nil || len(halts) == 0 {
 		t.Fatalf("halts %+v, %v; want postgres_changed", halts, err)
 	}
-	if status := s.status(waits); status != reservation.StatusReleasePending || s.claim(waits) != "" {
-		t.Errorf("in the scope that is not done: %s, claim %q", status, s.claim(waits))
+	if status := s.status(waits); status != reservation.StatusReleasePending {
+		t.Errorf("in the scope that is not done: %s", status)
 	}
 	if err := done.is(reservation.StatusReleased, goes); err != nil || s.claim(refenced) != reservation.OutcomeFenced {
 		t.Errorf("in the scope that is done: %v, the lost fence is %q", err, s.claim(refenced))
