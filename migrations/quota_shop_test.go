@@ -35,6 +35,10 @@ var (
 			CREATE TABLE adopter.odd PARTITION OF adopter.orders FOR VALUES WITH (MODULUS 2, REMAINDER 1)`,
 		from: `adopter.orders`, columns: mappedColumns, insert: insertFlat,
 	}
+	// Only the view knows the version, so the claims lack it.
+	unmappedVersions = layout{
+		tables: flatOrders.tables, from: `adopter.orders`, columns: `{"activity_id": "activity", "sku_id": "sku"}`, insert: insertFlat,
+	}
 	// The view shows each order twice, as a join with two parcels would.
 	headersAndItems = layout{
 		tables: `CREATE TABLE adopter.orders (` + orderColumns + `, PRIMARY KEY (id));

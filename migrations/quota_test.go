@@ -1,6 +1,7 @@
 package migrations_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -68,6 +69,11 @@ func TestWhatMakesRoomInAFullSale(t *testing.T) {
 		"a journal that may have lost units": {change: `UPDATE seckill.scope_allocation SET quota_unknown = true`, orders: 4},
 		"a suspended view":                   {change: `SELECT seckill.suspend_evidence()`, orders: 4},
 		"an unreadable view":                 {change: `REVOKE SELECT ON adopter.orders FROM adopter_migrator`, orders: 4},
+		"a view that fails": {
+			change: `SET LOCAL search_path = seckill; CREATE MATERIALIZED VIEW adopter.copy AS TABLE order_evidence WITH NO DATA;
+				GRANT SELECT ON adopter.copy TO PUBLIC; CREATE OR REPLACE VIEW order_evidence AS TABLE adopter.copy`,
+			orders: 4,
+		},
 		"a restore that the daemon has not seen": {
 			change: `INSERT INTO seckill.server_identity (system_identifier, timeline, wal_position) VALUES (1, 1, '0/0')`, orders: 4,
 		},
@@ -182,19 +188,55 @@ func TestOrdersWithoutAVersionCountForTheVersionsThatCanHaveThem(t *testing.T) {
 	}
 }
 
-func TestEachVersionHasItsOwnQuota(t *testing.T) {
+func TestAFullOrOverdrawnRoundCostsTheNextNoBuyer(t *testing.T) {
 	t.Parallel()
 	s := newQuotaShop(t, flatOrders)
-	s.register(t, 1, 40)
-	s.register(t, 2, 50)
+	s.register(t, 1, 3)
+	exec(t, s.consumer, `INSERT INTO adopter.orders (rid, activity, sku, version, active) SELECT 'x' || n, 'a', 's', 1, false FROM generate_series(1, 3) AS n`)
+	s.wantOrdersOf(t, 4, 1, 3)
 
-	for range 4 {
-		s.wantOrdersOf(t, 10, 1, 10)
-		s.wantOrdersOf(t, 10, 2, 10)
+	exec(t, s.owner, `UPDATE adopter.orders SET active = true`)
+	s.wantOrdersOf(t, 1, noVersion, 0)
+
+	s.register(t, 2, 5)
+	s.wantOrdersOf(t, 7, noVersion, 5)
+}
+
+func TestEachVersionHasItsOwnQuota(t *testing.T) {
+	t.Parallel()
+
+	for name, l := range map[string]layout{"mapped": flatOrders, "unmapped": unmappedVersions} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newQuotaShop(t, l)
+			s.register(t, 1, 40)
+			s.register(t, 2, 50)
+
+			for range 4 {
+				s.wantOrdersOf(t, 10, 1, 10)
+				s.wantOrdersOf(t, 10, 2, 10)
+			}
+			s.wantOrdersOf(t, 5, 1, 0)
+			s.wantOrdersOf(t, 15, 2, 10)
+			s.wantOrdersOf(t, 5, 3, 5) // unregistered
+		})
 	}
-	s.wantOrdersOf(t, 5, 1, 0)
-	s.wantOrdersOf(t, 15, 2, 10)
-	s.wantOrdersOf(t, 5, 3, 5) // unregistered
+}
+
+func TestTheShopsImmediateConstraintsChangeNothing(t *testing.T) {
+	t.Parallel()
+	const immediately = `SET CONSTRAINTS ALL IMMEDIATE; `
+
+	items := headersAndItems
+	items.insert = immediately + items.insert
+	s := newQuotaShop(t, items)
+	s.register(t, 1, 3)
+	s.wantOrdersOf(t, 8, 1, 3)
+
+	s = newQuotaShop(t, flatOrders)
+	s.register(t, 1, 5)
+	refused(t, s.consumer, "SK004", immediately+strings.Replace(orderBatch, "$1", "7", 1))
+	s.wantOrdersOf(t, 6, 1, 5)
 }
 
 const orderBatch = `INSERT INTO adopter.orders (rid, activity, sku, version) SELECT gen_random_uuid(), 'a', 's', 1 FROM generate_series(1, $1::int)`
@@ -284,6 +326,22 @@ func TestAnOldSnapshotRefusesNobody(t *testing.T) {
 	exec(t, s.consumer, `ROLLBACK`)
 
 	s.wantOrdersOf(t, 2, 1, 1)
+}
+
+func TestAnOldSnapshotAdmitsNobodyElse(t *testing.T) {
+	t.Parallel()
+	s := newQuotaShop(t, flatOrders)
+	s.register(t, 1, 50)
+	exec(t, s.super, `SET LOCAL session_replication_role = replica;
+		INSERT INTO adopter.orders (rid, activity, sku, version, active) SELECT 'x' || n, 'a', 's', 1, false FROM generate_series(1, 50) AS n`)
+
+	exec(t, s.consumer, `BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM adopter.orders`)
+	exec(t, s.owner, `UPDATE adopter.orders SET active = true`)
+	s.letASecondPass(t)
+	exec(t, s.consumer, orderBatch, 1)
+	exec(t, s.consumer, `COMMIT`)
+
+	s.wantOrdersOf(t, 3, 1, 0)
 }
 
 func TestAnOrderYieldsToASchemaChange(t *testing.T) {

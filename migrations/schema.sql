@@ -926,7 +926,14 @@ BEGIN
         - (SELECT count(*) FROM reservation_claim AS c WHERE c.reservation_id = ANY (unversioned COLLATE "C")
            AND (c.activity_id <> activity OR c.sku_id <> sku) IS NOT TRUE
            AND coalesce(c.activity_version = ANY (versions), c.reason IS NULL AND c.claimed_at >= since));
-EXCEPTION WHEN SQLSTATE 'SK013' OR data_exception OR cardinality_violation OR syntax_error_or_access_rule_violation OR plpgsql_error THEN
+
+    -- One version's late payments take nothing from another's quota.
+    IF cardinality(versions) > 1 THEN
+        room := room - (SELECT sum(least(c.room, 0)) FROM unnest(versions) AS v, count_quota(activity, sku, ARRAY[v], own, true) AS c);
+    END IF;
+EXCEPTION WHEN lock_not_available OR transaction_rollback THEN
+    RAISE;
+WHEN OTHERS THEN
     RETURN; -- the view is suspended or broken, which must not stop the orders
 END $$;
 
@@ -938,14 +945,16 @@ LANGUAGE sql STABLE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_
 $$;
 
 -- Counts under the lock of quota_count. Returns the room that is left once this transaction's new orders have theirs, which is
--- below zero if they do not fit, and NULL where no quota is enforced.
+-- below zero if they do not fit, and NULL where no quota is enforced. Its lifetime makes a late payment count, but a slow view
+-- must still leave time for orders.
 --
 -- An order and the use of its share commit together. So in one snapshot, the orders and the other sessions' shares cover
 -- every order that may still commit, and nobody need be waited for until those shares matter.
 -- In force since 00780_quota.sql.
-CREATE FUNCTION seckill.recount_quota(activity text, sku text, versions bigint[], own text) RETURNS bigint
+CREATE FUNCTION seckill.recount_quota(activity text, sku text, versions bigint[], own text, OUT free bigint, OUT lifetime interval)
 LANGUAGE plpgsql VOLATILE AS $$
 DECLARE
+    began   CONSTANT timestamptz := clock_timestamp();
     sharing CONSTANT bigint[] := versions || -1::bigint;
     rough   record;
     exact   record;
@@ -955,6 +964,7 @@ BEGIN
         WHERE s.activity_id = activity COLLATE "C" AND s.sku_id = sku COLLATE "C" AND s.activity_version = ANY (sharing)
           AND s.backend_pid <> pg_backend_pid()) AS shared
     INTO rough FROM count_quota(activity, sku, versions, own, false) AS c;
+    lifetime := greatest(interval '1 s', 4 * (clock_timestamp() - began));
 
     -- This session's own shares always go, because their room is shared out again.
     DELETE FROM quota_share AS s
@@ -962,18 +972,19 @@ BEGIN
       AND (s.backend_pid = pg_backend_pid() OR rough.room <= rough.shared);
 
     IF rough.room IS NULL OR rough.room > rough.shared THEN
-        RETURN rough.room - rough.shared - 1;
+        free := rough.room - rough.shared - 1;
     ELSIF server_awaits_comparison() THEN
-        RETURN NULL; -- an addition may be lost
+        free := NULL; -- an addition may be lost
     ELSIF rough.fingerprint = (SELECT last_value FROM last_full_orders) THEN
-        RETURN -1; -- the exact count takes ten times as long
-    END IF;
+        free := -1; -- the exact count takes ten times as long
+    ELSE
+        exact := count_quota(activity, sku, versions, own, true);
+        free := exact.room - 1;
 
-    exact := count_quota(activity, sku, versions, own, true);
-    IF exact.room <= 0 THEN
-        PERFORM setval('last_full_orders', exact.fingerprint);
+        IF free < 0 THEN
+            PERFORM setval('last_full_orders', exact.fingerprint);
+        END IF;
     END IF;
-    RETURN exact.room - 1;
 END $$;
 
 -- Returns whether the orders that the session's share does not cover fit, and then gives it a new one: a sixteenth of the room.
@@ -983,14 +994,17 @@ CREATE FUNCTION seckill.share_quota(activity text, sku text, version bigint, own
 LANGUAGE plpgsql VOLATILE SET row_security = off SET jit = off AS $$
 DECLARE
     unlimited CONSTANT bigint := 1e12;
-    sale      CONSTANT text := concat_ws(':', activity, sku, version);
+    sale      text;
     possible  bigint[];
     counted   seckill.quota_count;
+    recounted record;
     began     timestamptz;
     seen_at   timestamptz;
     share     bigint := unlimited;
 BEGIN
     SELECT * INTO counted FROM quota_count AS c WHERE c.activity_id = activity COLLATE "C" AND c.sku_id = sku COLLATE "C" FOR NO KEY UPDATE;
+    possible := CASE WHEN version IS NULL THEN (quota_candidates(activity, sku)).versions ELSE ARRAY[version] END;
+    sale := concat_ws(':', activity, sku, possible);
 
     -- A crowd is refused on one count per second.
     IF (SELECT last_value FROM last_full_sale) = hashtextextended(sale, floor(extract(epoch FROM clock_timestamp()))::bigint) THEN
@@ -999,7 +1013,6 @@ BEGIN
         PERFORM hold_for_new_server();
     END IF;
 
-    possible := CASE WHEN version IS NULL THEN (quota_candidates(activity, sku)).versions ELSE ARRAY[version] END;
     IF counted.activity_id IS NULL AND enforced_quota(activity, sku, possible) IS NULL THEN
         counted.valid_until := clock_timestamp() + interval '1 s';
     ELSE
@@ -1012,13 +1025,14 @@ BEGIN
         IF counted.versions = possible AND counted.room >= wanted AND counted.valid_until > began THEN
             counted.room := counted.room - wanted;
         ELSE
-            counted.room := coalesce(recount_quota(activity, sku, possible, own), unlimited);
-            -- The expiry makes a late payment count. A slow view must still leave time for orders.
-            counted.valid_until := began + greatest(interval '1 s', 10 * (clock_timestamp() - began));
+            seen_at := CASE WHEN current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN transaction_timestamp() ELSE began END;
+            recounted := recount_quota(activity, sku, possible, own);
+            counted.room := coalesce(recounted.free, unlimited);
+            counted.valid_until := seen_at + recounted.lifetime;
         END IF;
 
+        -- An old snapshot admits its own order, or a shop whose transactions are slow would get none.
         IF counted.room < 0 THEN
-            seen_at := CASE WHEN current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN transaction_timestamp() ELSE began END;
             IF seen_at < began - interval '1 s' THEN
                 RAISE serialization_failure USING MESSAGE = 'this transaction''s snapshot is too old to tell whether the sale is full', HINT = 'Retry the transaction.';
             ELSIF orders = 1 THEN -- a batch has also counted its own orders, which will roll back
@@ -1046,6 +1060,9 @@ BEGIN
     IF current_setting('seckill.renumbering', true) = 'on' THEN
         RETURN false;
     END IF;
+
+    -- After SET CONSTRAINTS ALL IMMEDIATE, the check would run before the order's items, and the rest of its batch, exist.
+    SET CONSTRAINTS seckill.within_quota DEFERRED;
     RETURN set_config('seckill.new_orders', (coalesce(nullif(current_setting('seckill.new_orders', true), ''), '0')::bigint + 1)::text, true) <> '';
 END $$;
 
@@ -1061,8 +1078,8 @@ DECLARE
     sku      text COLLATE "C" := NEW.sku_id;
     version  bigint := NEW.activity_version;
 BEGIN
-    IF activity IS NULL OR sku IS NULL THEN
-        SELECT o.activity_id, o.sku_id, coalesce(version, o.activity_version) INTO activity, sku, version
+    IF activity IS NULL OR sku IS NULL OR version IS NULL THEN
+        SELECT coalesce(activity, o.activity_id), coalesce(sku, o.sku_id), coalesce(version, o.activity_version) INTO activity, sku, version
         FROM sale_for_quota(NEW.reservation_id COLLATE "default") AS o;
 
         IF activity IS NULL OR sku IS NULL THEN
@@ -1097,14 +1114,16 @@ BEGIN
                           ELSE 'Some of this transaction''s orders may fit. Roll back, and repeat them one at a time.' END;
 END $$;
 
--- The sale of an order whose header names none. Its items exist by the commit. It treats the view as count_quota() does.
+-- The sale of an order whose header does not name all of it. Its items exist by the commit. It treats the view as count_quota() does.
 -- In force since 00780_quota.sql.
 CREATE FUNCTION seckill.sale_for_quota(reservation text, OUT activity_id text, OUT sku_id text, OUT activity_version bigint)
 LANGUAGE plpgsql STABLE SET row_security = off SET jit = off SET lock_timeout = '250ms' AS $$
 BEGIN
     SELECT o.activity_id, o.sku_id, o.activity_version INTO activity_id, sku_id, activity_version
     FROM order_evidence AS o WHERE o.reservation_id = reservation LIMIT 1;
-EXCEPTION WHEN SQLSTATE 'SK013' OR data_exception OR cardinality_violation OR syntax_error_or_access_rule_violation OR plpgsql_error THEN
+EXCEPTION WHEN lock_not_available OR transaction_rollback THEN
+    RAISE;
+WHEN OTHERS THEN
     RETURN;
 END $$;
 
@@ -1273,7 +1292,6 @@ BEGIN
 
     -- At the commit it would be too late to record the refusal.
     SET CONSTRAINTS seckill.within_quota IMMEDIATE;
-    SET CONSTRAINTS seckill.within_quota DEFERRED;
 
     -- In the usual case, place_order_confirm() would have nothing to do.
     IF current_setting('seckill.order_progress', true) = 'ordered ' || reservation AND current_setting('synchronous_commit') = 'on' THEN
@@ -3091,20 +3109,27 @@ CREATE FUNCTION seckill.hold_for_new_server() RETURNS void
 LANGUAGE plpgsql VOLATILE SET enable_seqscan = off SET jit = off AS $$
 DECLARE
     second CONSTANT bigint := floor(extract(epoch FROM clock_timestamp()));
+    known  seckill.server_identity;
+    server bigint;
     since  bigint;
 BEGIN
-    IF NOT EXISTS (
-        SELECT FROM server_identity AS i
-        WHERE i.acted_at > coalesce(pg_last_xact_replay_timestamp() - interval '30 s', pg_postmaster_start_time() - interval '5 min')
-          AND i.timeline <> 0 AND i.system_identifier = (pg_control_system()).system_identifier
-          AND (i.timeline < (wal_state()).timeline
-               OR EXISTS (SELECT FROM manual_task WHERE kind = 'postgres_changed' AND cause = 'timeline_changed' AND state IN ('open', 'approved')))
-    ) THEN
+    -- A service that shows no timeline may also reject the functions below.
+    SELECT * INTO known FROM server_identity WHERE timeline <> 0 AND acted_at IS NOT NULL;
+    IF NOT FOUND THEN
         RETURN;
     END IF;
 
-    since := coalesce((SELECT last_value FROM orders_held_since WHERE is_called), setval('orders_held_since', second));
-    IF second < since + 60 THEN
+    IF (known.acted_at > coalesce(pg_last_xact_replay_timestamp() - interval '30 s', pg_postmaster_start_time() - interval '5 min')
+        AND known.system_identifier = (pg_control_system()).system_identifier
+        AND (known.timeline < (wal_state()).timeline
+             OR EXISTS (SELECT FROM manual_task WHERE kind = 'postgres_changed' AND cause = 'timeline_changed' AND state IN ('open', 'approved')))
+    ) IS NOT TRUE THEN
+        RETURN;
+    END IF;
+
+    server := hashtextextended(known.system_identifier::text, (wal_state()).timeline) >> 32 << 32;
+    since := coalesce((SELECT last_value FROM orders_held_since WHERE last_value >> 32 = server >> 32), setval('orders_held_since', server + second));
+    IF server + second < since + 60 THEN
         RAISE EXCEPTION 'PostgreSQL was promoted, so the orders of flash sales wait until the released reservations are fenced again'
             USING ERRCODE = 'SK010', HINT = 'Retry. This takes a few seconds, and at most a minute.';
     END IF;
