@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -180,7 +181,9 @@ func TestTheRowCoversOnlyTheLatePaymentsOfAReplacedRound(t *testing.T) {
 		s.wantSaid("task list", false, "oversold", "deficit")
 
 		// A failover has lost this order, and its unit was sold again.
-		s.sql(`INSERT INTO public.sales VALUES ('o-lost', 'lost', $1, $2, 1, 0)`, s.scope.ActivityID, s.scope.SKUID)
+		saletest.BeyondQuota(s.t, s.db, func() {
+			s.sql(`INSERT INTO public.sales VALUES ('o-lost', 'lost', $1, $2, 1, 0)`, s.scope.ActivityID, s.scope.SKUID)
+		})
 		s.sql(`UPDATE stock SET sold = sold + 1`)
 		s.run(exitDrift, repair)
 		s.wantSaid("task list", true, "oversold", "deficit")

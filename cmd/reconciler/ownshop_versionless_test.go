@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 )
 
@@ -94,7 +95,9 @@ func TestVersionlessOrdersStaySoBesideAnUnregisteredVersion(t *testing.T) {
 func TestVersionlessClaimsArePlacedInBatches(t *testing.T) {
 	t.Parallel()
 	s := newVersionlessShop(t)
-	s.sql(`INSERT INTO public.sales SELECT n, n, $1, $2 FROM generate_series(1, 2500) AS n`, s.scope.ActivityID, s.scope.SKUID)
+	saletest.BeyondQuota(t, s.db, func() {
+		s.sql(`INSERT INTO public.sales SELECT n, n, $1, $2 FROM generate_series(1, 2500) AS n`, s.scope.ActivityID, s.scope.SKUID)
+	})
 	s.run(exitDone, createSecond)
 	var placed, transactions int
 	err := s.db.QueryRow(t.Context(), `SELECT count(*), count(DISTINCT xmin::text) FROM seckill.reservation_claim WHERE activity_version = 1`).Scan(&placed, &transactions)

@@ -63,12 +63,14 @@ func TestAnUnclaimedOrderIsFoundAmongYearsOfClaimedOnes(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))
 	s.exec(`ALTER TABLE shop.orders DISABLE TRIGGER zzz_seckill_order_insert`)
-	s.exec(`WITH o AS (
+	saletest.BeyondQuota(t, s.db, func() {
+		s.exec(`WITH o AS (
 			INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
 			SELECT 'a' || n, 'a' || n, 'a' || n, $1, $2, $3, 0, 'a' || n FROM generate_series(1, $4) AS n RETURNING reservation_id)
 		INSERT INTO seckill.reservation_claim (reservation_id, outcome, order_id) SELECT reservation_id, 'ORDER', reservation_id FROM o`,
-		s.scope.ActivityID, s.scope.SKUID, s.scope.Version, pgstore.MaxOrdersChecked)
-	s.mustOrder(s.expired(reservation.StatusEnqueued, reservation.StatusOrderCreated))
+			s.scope.ActivityID, s.scope.SKUID, s.scope.Version, pgstore.MaxOrdersChecked)
+		s.mustOrder(s.expired(reservation.StatusEnqueued, reservation.StatusOrderCreated))
+	})
 	s.exec(`ALTER TABLE shop.orders ENABLE ALWAYS TRIGGER zzz_seckill_order_insert`)
 	id := s.expired(reservation.StatusReleasePending)
 	due()

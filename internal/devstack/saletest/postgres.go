@@ -46,6 +46,15 @@ func Exec(tb testing.TB, db Execer, sql string, args ...any) {
 	}
 }
 
+// BeyondQuota lets stage create orders that the quota would refuse, as an earlier release did.
+func BeyondQuota(tb testing.TB, db Execer, stage func()) {
+	tb.Helper()
+
+	Exec(tb, db, `ALTER TABLE seckill.reservation_claim DISABLE TRIGGER within_quota`)
+	stage()
+	Exec(tb, db, `ALTER TABLE seckill.reservation_claim ENABLE TRIGGER within_quota`)
+}
+
 // RequireStandby sets synchronous_standby_names on a server that the test owns. An empty name requires none.
 // It also works in a cleanup, and returns before the setting is in effect.
 func RequireStandby(tb testing.TB, db Execer, name string) {

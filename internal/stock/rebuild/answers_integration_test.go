@@ -163,7 +163,7 @@ func TestAnOrderThatGetsNoUnitIsNotToldSoldOut(t *testing.T) {
 	b := s.create("sku", 1)
 	s.exec(`UPDATE shop.stock SET total = 11`)
 	buyers := append(s.sell(b[0], 10), s.buyer(b[0]))
-	s.must(buyers[10].Sell(s.ctx, s.db))
+	saletest.BeyondQuota(t, s.db, func() { s.must(buyers[10].Sell(s.ctx, s.db)) })
 	s.lose(b...)
 	s.rebuild(rebuild.Rebuilt)
 	wantAnswers := func(want map[string]int) {

@@ -208,10 +208,12 @@ func TestWhatKeepsASalePaused(t *testing.T) {
 	s := newShop(t, withoutFilling, func(c *config.Config) { c.Stock.Follow = config.FollowOff })
 	lowered, soldOut, uneven, late := s.create("a", 1), s.create("b", 1), s.create("c", 2), s.create("d", 1)
 	s.exec(`UPDATE shop.stock SET total = 4 WHERE sku_id = 'a'`)
-	for range 11 {
-		s.must(s.buyer(soldOut[0]).Order(s.ctx, s.db))
-		s.must(s.buyer(uneven[0]).Sell(s.ctx, s.db))
-	}
+	saletest.BeyondQuota(t, s.db, func() {
+		for range 11 {
+			s.must(s.buyer(soldOut[0]).Order(s.ctx, s.db))
+			s.must(s.buyer(uneven[0]).Sell(s.ctx, s.db))
+		}
+	})
 	all := slices.Concat(lowered, soldOut, uneven, late)
 	s.lose(all...)
 	s.before(rebuild.Verify, func() { s.must(s.buyer(late[0]).Sell(s.ctx, s.db)) })

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/render"
@@ -156,7 +157,7 @@ func TestOtherOversalesStillAdviseAPause(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newWarehouse(t, 4, 400, freeColumn)
 			s.payBeyondQuota(3)
-			s.sql(statement)
+			saletest.BeyondQuota(t, s.db, func() { s.sql(statement) })
 
 			printed := s.printStored(s.compare(reconcile.Options{}), "table")
 			s.equal("it advises a pause", strings.Contains(printed, "Stop selling"), true)

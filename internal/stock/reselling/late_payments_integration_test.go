@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/stock/reselling"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reconcile"
@@ -197,7 +198,9 @@ func TestUndecidedReservationsCoverAWaitingOrder(t *testing.T) {
 		uncover func(*sale)
 	}{
 		"it becomes an order": {uncover: func(s *sale) {
-			s.sql(`INSERT INTO shop.orders VALUES ('joe', 'joe', 'joe', $1, $2, $3, 0, 'joe')`, s.scope.ActivityID, s.scope.SKUID, s.scope.Version)
+			saletest.BeyondQuota(s.t, s.db, func() {
+				s.sql(`INSERT INTO shop.orders VALUES ('joe', 'joe', 'joe', $1, $2, $3, 0, 'joe')`, s.scope.ActivityID, s.scope.SKUID, s.scope.Version)
+			})
 		}},
 		"it is overdue in a closed sale": {closed: true, uncover: func(s *sale) { s.settings.Fencer.EscalateAfter = -time.Hour }},
 	} {

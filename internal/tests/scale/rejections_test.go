@@ -77,7 +77,7 @@ func TestOrdersAreSearchedOnlyIfTheyCanChangeTheVerdict(t *testing.T) {
 		ids[i] = fmt.Sprint("sold-", i)
 	}
 
-	s.order(1, slices.Repeat([]string{scopes[1].SKUID}, len(ids)), ids, "PAID")
+	saletest.BeyondQuota(t, s.db, func() { s.order(1, slices.Repeat([]string{scopes[1].SKUID}, len(ids)), ids, "PAID") })
 	s.exec(`ALTER TABLE seckill.reservation_claim DISABLE TRIGGER guard_row;
 		UPDATE seckill.reservation_claim SET claimed_at = now() - interval '10 minutes';
 		ALTER TABLE seckill.reservation_claim ENABLE ALWAYS TRIGGER guard_row`)
