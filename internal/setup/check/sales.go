@@ -31,6 +31,7 @@ const (
 	orderedOfASale  = 20 // in its sample
 	othersOfASale   = 10
 	hashesOfASale   = 512 // that are read for it
+	hashesPerOrder  = 3   // that are read for a shorter sample
 	bucketsOfASale  = 8
 	sampleAtMost    = 300 // of all sales together, in the search for the orders
 	enoughToDisown  = 5   // ordered reservations that have no order here
@@ -44,7 +45,9 @@ type sale struct {
 	id      reservation.VersionID
 	version stockcount.Version
 	scopes  []reservation.Scope // its buckets, those first whose counters say that they have sold
+	hasSold bool                // by those counters
 	sample  []reservation.Reservation
+	glanced bool      // its sample was cut short, since the other sales add theirs
 	since   time.Time // no order of it is older
 }
 
@@ -62,12 +65,33 @@ func (l *checkRun) findSales(ctx context.Context) error {
 		if err != nil && !redisstore.Damaged(err) { // the reconciliation reports a damaged key
 			return l.explained(ctx, err)
 		}
-		s := newSale(id, buckets, versions[id])
-		if err := l.takeSample(ctx, s); err != nil {
+		l.sales = append(l.sales, newSale(id, buckets, versions[id]))
+	}
+	return l.takeSamples(ctx, l.sales, shareOfSample(l.sales))
+}
+
+// shareOfSample is how many orders of each sale can get into the sample of all. Of 2,000 sales, that is one.
+func shareOfSample(sales []*sale) int {
+	selling := 0
+
+	for _, s := range sales {
+		if s.hasSold {
+			selling++
+		}
+	}
+
+	share := sampleAtMost/max(selling, 1) + 1
+
+	return min(share, orderedOfASale)
+}
+
+func (l *checkRun) takeSamples(ctx context.Context, sales []*sale, orders int) error {
+	for _, s := range sales {
+		if err := l.takeSample(ctx, s, orders); err != nil {
 			return l.explained(ctx, err)
 		}
-		l.sales = append(l.sales, s)
 	}
+
 	return nil
 }
 
@@ -133,6 +157,7 @@ func newSale(id reservation.VersionID, buckets []redisstore.ScopeKeys, scanned i
 			unused = append(unused, id.Scope(b.ID))
 		}
 	}
+	s.hasSold = len(s.scopes) > 0
 	s.scopes = append(s.scopes, unused...)
 	s.since = s.version.StartsAt.Add(-beforeTheSaleBy)
 	return s
@@ -140,13 +165,23 @@ func newSale(id reservation.VersionID, buckets []redisstore.ScopeKeys, scanned i
 
 // takeSample reads some reservations with an order and some without, from several buckets. The ordered ones come first.
 // It passes over no bucket for what its counters say: they are what is being checked.
-func (l *checkRun) takeSample(ctx context.Context, s *sale) error {
+func (l *checkRun) takeSample(ctx context.Context, s *sale, orders int) error {
 	var ordered, others []reservation.Reservation
-	buckets, sampled := min(len(s.scopes), bucketsOfASale), 0
+
+	hashes := hashesOfASale
+	if orders < orderedOfASale {
+		hashes = orders * hashesPerOrder
+	}
+
+	buckets := min(len(s.scopes), bucketsOfASale, orders)
+	sampled := 0
+
 	for _, scope := range s.scopes {
-		read, wanted := 0, (sampled+1)*orderedOfASale/buckets
+		read := 0
+		wanted := (sampled + 1) * orders / buckets
+
 		_, err := l.redis.AnyAccepted(ctx, scope, func(ids []string) (bool, error) {
-			found, err := l.reservations(ctx, scope, ids[:min(len(ids), hashesOfASale/buckets)])
+			found, err := l.reservations(ctx, scope, ids[:min(len(ids), hashes/buckets)])
 			for _, r := range found {
 				if r.Status != reservation.StatusOrderCreated {
 					others = append(others, r)
@@ -155,7 +190,7 @@ func (l *checkRun) takeSample(ctx context.Context, s *sale) error {
 				}
 			}
 			read += len(ids)
-			return len(ordered) >= wanted || read >= hashesOfASale/buckets, err
+			return len(ordered) >= wanted || read >= hashes/buckets, err
 		})
 		if err != nil {
 			return err
@@ -164,11 +199,15 @@ func (l *checkRun) takeSample(ctx context.Context, s *sale) error {
 			break
 		}
 	}
+
 	// Where the consumer tells Redis nothing, the orders are among the others.
 	s.sample = slices.Concat(ordered, others[:min(len(others), othersOfASale+orderedOfASale-len(ordered))])
+	s.glanced = orders < orderedOfASale && len(s.sample) > 0
+
 	for _, r := range s.sample {
 		s.noLaterThan(time.UnixMilli(r.ReservedAtMS))
 	}
+
 	return nil
 }
 
@@ -247,9 +286,30 @@ func (l *checkRun) keepOurSales(ctx context.Context) error {
 	return nil
 }
 
+// sampledRecords reads what PostgreSQL has of the samples. A short sample that shows no order proves too little, so its
+// sale gets a whole one.
 func (l *checkRun) sampledRecords(ctx context.Context) (map[string]reservation.Record, error) {
+	records, err := l.recordsOf(ctx, l.sales)
+	if err != nil {
+		return nil, err
+	}
+
+	hasOrder := func(r reservation.Reservation) bool { return len(records[r.ID].Orders) > 0 }
+	doubted := slices.DeleteFunc(slices.Clone(l.sales), func(s *sale) bool { return !s.glanced || slices.ContainsFunc(s.sample, hasOrder) })
+
+	if err := l.takeSamples(ctx, doubted, orderedOfASale); err != nil {
+		return nil, err
+	}
+
+	more, err := l.recordsOf(ctx, doubted)
+	maps.Copy(records, more)
+
+	return records, err
+}
+
+func (l *checkRun) recordsOf(ctx context.Context, sales []*sale) (map[string]reservation.Record, error) {
 	var ids []string
-	for _, s := range l.sales {
+	for _, s := range sales {
 		ids = append(ids, idsOf(s.sample)...)
 	}
 	all := map[string]reservation.Record{}

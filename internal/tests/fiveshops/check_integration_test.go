@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -153,6 +154,27 @@ func TestCheckLeavesOutWhatIsNotOfThisSale(t *testing.T) {
 	s.exec(`DELETE FROM t_order WHERE reservation_id = $1`, sold[0].ID)
 	_, said = s.check(2) // scripts that watch for drift must not miss it for the other sale
 	s.wantSaid(said, "Skipped 1 more whose orders are not in this database")
+}
+
+// Among so many sales, each gets a sample of three orders at first. That is too few to call one another environment's.
+func TestCheckKnowsAForeignSaleAmongAHundred(t *testing.T) {
+	t.Parallel()
+	s := open(t, stacktest.Shared(t), plain, 100)
+
+	for i := range 100 {
+		s.sale.ActivityID = strconv.Itoa(20000 + i)
+		s.provision(s.sale, 100)
+		s.sell(1)
+	}
+
+	s.sale.ActivityID = "staging"
+	s.provision(s.sale, 100)
+	s.orderSQL = `SELECT FROM message`
+	s.sell(6)
+
+	report, said := s.check(3)
+	s.wantSaid(said, "Skipped 1 more whose orders are not in this database")
+	s.wantLeftOut(report, s.sale)
 }
 
 func TestCheckIsNotConsistentBesideAVersionThatItPassedOver(t *testing.T) {
