@@ -16,6 +16,8 @@ type Seen struct {
 
 	// Complete is false if more buyers may wait than were seen.
 	Complete bool
+	// Behind says that the walk is incomplete only because it ran out of time, and that it has decided some reservations.
+	Behind bool
 	// Ended has the length of each wait that has ended since the last walk.
 	Ended []time.Duration
 	// Unsent are the scopes with a message that the daemon may have to send. Expired are those with a reservation that
@@ -33,7 +35,8 @@ type Seen struct {
 func (w *Walk) sumUp(r *round) Seen {
 	s := Seen{
 		Waits:    worker.Waits{Groups: w.groups.last, Scopes: map[string]time.Duration{}},
-		Complete: r.complete, Unsent: map[reservation.Scope]bool{}, Expired: map[reservation.Scope]bool{}, Stuck: map[reservation.Scope]bool{},
+		Complete: r.complete, Behind: r.behind,
+		Unsent: map[reservation.Scope]bool{}, Expired: map[reservation.Scope]bool{}, Stuck: map[reservation.Scope]bool{},
 		Unreleased: map[reservation.VersionID]int64{}, Unanswered: map[reservation.Scope][]worker.Unanswered{}, Repeated: w.repeated,
 	}
 

@@ -74,6 +74,7 @@ type round struct {
 	found    map[reservation.Ref]buyer
 	presumed map[int]int64 // by group: messages that count as queued only for their age
 	complete bool          // every reservation was seen
+	behind   bool          // it ran out of time, but has decided some
 	measures func() bool   // whether the mode or a setting lets the round only measure
 	missing  *worker.Tally // the tasks for orders that have disappeared
 	done     *worker.Tally // the actions; it is separate, so that a failed one does not make the round incomplete
@@ -111,9 +112,13 @@ func (w *Walk) walk(ctx context.Context, in worker.Workable, tally *worker.Tally
 	r.complete = reading.Complete
 	w.answered.endWalk(r.complete)
 
-	if reading.HasFailed() { // the fencer reports a damaged scope
+	switch {
+	case reading.HasFailed(): // the fencer reports a damaged scope
 		tally.Failed(reading.Err())
-	} else if !r.complete {
+	case r.complete:
+	case tally.Done[worker.DoneOrderCreated]+tally.Done[worker.DoneReleased] > 0:
+		r.behind = true
+	default:
 		tally.Failed(fmt.Errorf("more reservations are undecided than can be read in %s", w.Limits.Time))
 	}
 

@@ -38,7 +38,18 @@ type Waits struct {
 	Delivered int `json:"delivered"`
 	// Scopes has the longest wait of each scope in which buyers wait, by its tag.
 	Scopes map[string]time.Duration `json:"scopes"`
+	// Backlog is set if the look ran out of time while it decided reservations. More buyers may then wait.
+	Backlog *Backlog `json:"backlog,omitempty"`
 }
+
+// Backlog is the undecided reservations, while there are more than one walk can get through.
+type Backlog struct {
+	Undecided int64 `json:"undecided"`
+	Growing   bool  `json:"growing"` // it has not fallen over [BacklogPatience]
+}
+
+// BacklogPatience is for how long a backlog may grow before it notifies.
+const BacklogPatience = 5 * time.Minute
 
 // Wait is the buyers of one sale who wait for one cause.
 type Wait struct {

@@ -192,7 +192,8 @@ func nextPageSize(last []PageReply) int {
 		members += len(last[i].Members)
 	}
 
-	roomy := min(shortPage*members/max(len(last), 1), usualPage)
+	wanted := shortPage * members / max(len(last), 1)
+	roomy := min(wanted, usualPage)
 
 	return max(roomy, shortPage)
 }

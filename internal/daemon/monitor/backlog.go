@@ -38,7 +38,7 @@ func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy res
 	m.peaks.noteBacklogs(backlogs)
 	tally := worker.NewTally()
 	read := make([]reservation.Scope, 0, len(backlogs))
-	var pending, pendingDue, due int64
+	var pending, pendingDue, undecided, due int64
 	var pendingAge, dueAge time.Duration
 	for _, b := range backlogs {
 		if b.Err != nil {
@@ -48,10 +48,12 @@ func (m *Monitor) Backlog(ctx context.Context, scopes *stores.Scopes, policy res
 		read = append(read, b.Scope)
 		pending += b.Pending
 		pendingDue += b.PendingDue
+		undecided += b.Undecided
 		due += b.ExpiryDue
 		pendingAge, dueAge = max(pendingAge, b.PendingAge), max(dueAge, b.ExpiryAge)
 	}
 	if len(read) > 0 || len(backlogs) == 0 {
+		m.trend.undecided.Store(undecided)
 		m.metrics.SetSendPending(pending, pendingAge)
 		m.metrics.SetReservationExpired(due, dueAge)
 		m.metrics.SetBacklog(worker.JobScanner, int(pendingDue), pendingAge)

@@ -36,6 +36,7 @@ type Monitor struct {
 	known   atomic.Pointer[knownScopes]
 	cache   snapshotCache
 	waits   lastWaits
+	trend   backlogTrend
 	peaks   peaks
 	returns blockedReselling
 	impacts stockWatch

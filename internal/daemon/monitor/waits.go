@@ -40,17 +40,29 @@ func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen earlyre
 		m.metrics.WaitsUnknown()
 		return err
 	}
-	if !seen.Complete && len(seen.Waits.Waits) == 0 {
+
+	seen.Backlog = m.trend.observe(seen, time.Now())
+
+	unknown := !seen.Complete && len(seen.Waits.Waits) == 0
+	if unknown {
 		m.metrics.WaitsUnknown()
+	}
+
+	if unknown && !seen.Behind {
 		return nil
 	}
+
 	if err := m.inherit(ctx); err != nil {
 		return err
 	}
 	seen.Groups = m.inherited.restoreGroups(seen.Groups, time.Now())
 	seen.Groups = followMembers(m.inherited.followed, seen.Groups)
 	m.inherited.followed = seen.Groups
-	m.metrics.SetWaits(seen.Waits, seen.Ended)
+
+	if !unknown {
+		m.metrics.SetWaits(seen.Waits, seen.Ended)
+	}
+
 	err := errors.Join(m.recordUnreleased(ctx, seen), m.recordWaits(ctx, seen.Waits))
 	if !seen.Complete {
 		return err
@@ -70,7 +82,8 @@ func (m *Monitor) recordWaits(ctx context.Context, waits worker.Waits) error {
 	last.mu.Lock()
 	last.scopes, last.at = waits.Scopes, time.Now()
 	last.mu.Unlock()
-	quiet := len(waits.Waits)+waits.Declined+waits.Delivered == 0 && !slices.ContainsFunc(waits.Groups, func(g worker.Group) bool { return g.Absent })
+	nobody := len(waits.Waits)+waits.Declined+waits.Delivered == 0 && waits.Backlog == nil
+	quiet := nobody && !slices.ContainsFunc(waits.Groups, func(g worker.Group) bool { return g.Absent })
 	if quiet && time.Since(last.quietAt) < renewAfter && looksSame(last.groups, waits.Groups) {
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 // longestBuyerWait returns 0 only if no buyer is waiting. It asks Redis unless the daemon has looked lately.
 func longestBuyerWait(ctx context.Context, c config.Redis, store *pgstore.Store) time.Duration {
 	seen, age, err := store.ObservedWaits(ctx)
-	if err != nil || seen == nil {
+	if err != nil || seen == nil || seen.Backlog != nil {
 		if mayHaveUndecided(ctx, c, store) {
 			return servicehealth.UnknownWait
 		}

@@ -661,6 +661,18 @@ problem.just_begun:
 problem.just_begun_step:
   en: Check again in a minute. The daemon has just started, and has not checked everything yet.
   zh: 请一分钟后再看。守护进程刚刚启动，尚未完成全部检查。
+problem.behind:
+  en: 'The daemon is working through a backlog, and has not checked every waiting buyer. Undecided reservations: {count}'
+  zh: 守护进程正在处理积压，尚未检查完所有等待中的用户。待判定的预占：{count}
+problem.behind_step:
+  en: Check again in a minute. The daemon is making progress, and notifies you if its backlog does not shrink for five minutes.
+  zh: 请一分钟后再看。守护进程正在处理，若积压五分钟仍未减少，会发出通知。
+problem.backlog_grows:
+  en: 'The daemon''s backlog has not shrunk for five minutes, so buyers may wait unnoticed. Undecided reservations: {count}'
+  zh: 守护进程的积压五分钟来没有减少，可能有用户在等待而未被发现。待判定的预占：{count}
+problem.backlog_grows_step:
+  en: 'Run `reconciler doctor`, and check that the order consumer keeps up. Otherwise give the daemon, Redis and PostgreSQL more CPU time.'
+  zh: 运行 `reconciler doctor`，并确认订单消费者能跟上。若无异常，请为守护进程、Redis 和 PostgreSQL 增加 CPU。
 problem.not_looking:
   en: The daemon has not recently checked for waiting buyers or unsold units
   zh: 守护进程近期没有检查是否有用户在等待、是否有库存卖不出去
@@ -1665,7 +1677,7 @@ timeline.released:
 timeline.rejected_full:
   en: '{n} buyers were refused because the sale was already full'
   one: '{n} buyer was refused because the sale was already full'
-  zh: 活动名额已满，{n} 位买家被拒单
+  zh: 活动名额已满，{n} 位用户被拒单
 timeline.rejected:
   en: the shop refused {n} buyers
   one: the shop refused {n} buyer
