@@ -74,13 +74,13 @@ redis:
   # Recovery and scheduled reconciliations use less while commands queue up in the server.
   # There is no limit on an idle server, or at 100.
   busy_percent: 20
-  # `scope create` and `scope roll` wait until this many replicas have the new buckets
-  # (WAIT). If fewer do, they print a warning.
+  # A change to a sale waits until each master's connected replicas have it (WAIT), and
+  # at least this many. If fewer do, it prints a warning.
   wait_replicas: 0
-  # Also wait until the new buckets are on disk (WAITAOF; Redis 7.2 or later with
+  # Also wait until the change is on disk (WAITAOF; Redis 7.2 or later with
   # appendonly).
   wait_aof: false
-  # Timeout for these waits, per master.
+  # Timeout for each of these waits. All masters are asked at once.
   wait_timeout: 1s
 
 # The order database, which also holds the claims (schema seckill).

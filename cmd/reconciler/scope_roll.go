@@ -84,7 +84,7 @@ func newScopeRoll(a *app) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.withScopes(cmd, func(ctx context.Context, svc *services.Services, c config.Config) error {
 			if *abort {
-				return abortRoll(ctx, svc, out, r.ActivityID, by)
+				return a.abortRoll(ctx, svc, out, r.ActivityID, by)
 			}
 			if messages, err := stores.OpenMessageSearch(c.RocketMQ, svc.Postgres, svc.Redis); err == nil { // a roll also works without RocketMQ
 				defer messages.Close()
@@ -116,15 +116,16 @@ func (a *app) roll(ctx context.Context, svc *services.Services, out *result, r s
 	if err != nil {
 		return err
 	}
-	a.warn(svc.Sales.AwaitDurability(ctx, c.Redis, rolledScopes(r.ActivityID, rolled))...)
+	a.warn(svc.Sales.AwaitDurability(ctx, rolledScopes(r.ActivityID, rolled))...)
 	return printRolled(out, r, rolled)
 }
 
-func abortRoll(ctx context.Context, svc *services.Services, out *result, activityID string, by *act) error {
+func (a *app) abortRoll(ctx context.Context, svc *services.Services, out *result, activityID string, by *act) error {
 	scopes, err := svc.Sales.AbortRoll(ctx, activityID, by.actor, by.reason)
 	if err != nil {
 		return err
 	}
+	a.warn(svc.Sales.AwaitDurability(ctx, scopes)...)
 	return showBuckets(ctx, svc, out, scopes)
 }
 

@@ -178,13 +178,13 @@ type Redis struct {
 	// Recovery and scheduled reconciliations use less while commands queue up in the server.
 	// There is no limit on an idle server, or at 100.
 	BusyPercent int `yaml:"busy_percent"`
-	// `scope create` and `scope roll` wait until this many replicas have the new buckets
-	// (WAIT). If fewer do, they print a warning.
+	// A change to a sale waits until each master's connected replicas have it (WAIT), and
+	// at least this many. If fewer do, it prints a warning.
 	WaitReplicas int `yaml:"wait_replicas"`
-	// Also wait until the new buckets are on disk (WAITAOF; Redis 7.2 or later with
+	// Also wait until the change is on disk (WAITAOF; Redis 7.2 or later with
 	// appendonly).
 	WaitAOF bool `yaml:"wait_aof"`
-	// Timeout for these waits, per master.
+	// Timeout for each of these waits. All masters are asked at once.
 	WaitTimeout time.Duration `yaml:"wait_timeout"`
 }
 

@@ -92,7 +92,8 @@ func adjustmentOf(r *http.Request) (d adjustmentData, err error) {
 type adjustmentAnswer struct {
 	apitypes.Adjusted
 
-	Error string `json:"error,omitempty"` // why it is unfinished, or smaller than asked for
+	Error    string   `json:"error,omitempty"` // why it is unfinished, or smaller than asked for
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 func (c *Console) apiAdjustment(w http.ResponseWriter, r *http.Request) error {
@@ -101,7 +102,8 @@ func (c *Console) apiAdjustment(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	done, err := c.adjust(r.Context(), data.Request)
-	status, answer := http.StatusOK, adjustmentAnswer{Adjusted: apitypes.OfAdjusted(done, data.Request.DryRun)}
+	status := http.StatusOK
+	answer := adjustmentAnswer{Adjusted: apitypes.OfAdjusted(done, data.Request.DryRun), Warnings: done.Warnings}
 	switch {
 	case errors.Is(err, sales.ErrAdjustmentUnfinished) || errors.Is(err, sales.ErrAdjustmentShort):
 		status, answer.Error = statusOf(err), err.Error()

@@ -22,6 +22,7 @@ type (
 		Schema    int                  `json:"schema"`
 		Scopes    []apitypes.LiveScope `json:"scopes"`
 		AlreadySo bool                 `json:"already_so,omitempty"` // of a pause, resume or close
+		Warnings  []string             `json:"warnings,omitempty"`
 	}
 	taskList struct {
 		Schema int             `json:"schema"`
@@ -74,10 +75,10 @@ func (c *Console) apiStatus(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (c *Console) apiScopes(w http.ResponseWriter, r *http.Request) error {
-	return c.writeScopes(w, r, false)
+	return c.writeScopes(w, r, scopeList{})
 }
 
-func (c *Console) writeScopes(w http.ResponseWriter, r *http.Request, alreadySo bool) error {
+func (c *Console) writeScopes(w http.ResponseWriter, r *http.Request, answer scopeList) error {
 	registered, err := c.Daemon.Postgres.Registry.Scopes(r.Context(), pgstore.ScopeFilter{
 		Selection: reservation.Selection{ActivityID: r.URL.Query().Get("activity"), SKUID: r.URL.Query().Get("sku")}, Live: true,
 	})
@@ -88,7 +89,9 @@ func (c *Console) writeScopes(w http.ResponseWriter, r *http.Request, alreadySo 
 	for i, s := range c.Daemon.Redis.Snapshots(r.Context(), pgstore.ScopesOf(registered)) {
 		live[i] = apitypes.OfLiveScope(registered[i], s)
 	}
-	writeJSON(w, http.StatusOK, scopeList{1, live, alreadySo})
+	answer.Schema = 1
+	answer.Scopes = live
+	writeJSON(w, http.StatusOK, answer)
 	return nil
 }
 
@@ -181,7 +184,7 @@ func (c *Console) apiChangeScopes(w http.ResponseWriter, r *http.Request) error 
 	if _, err := c.applyToVersion(r, d); err != nil {
 		return err
 	}
-	return c.writeScopes(w, r, d.AlreadySo)
+	return c.writeScopes(w, r, scopeList{AlreadySo: d.AlreadySo, Warnings: allWithRoutes(d.Warnings)})
 }
 
 func (c *Console) apiReport(w http.ResponseWriter, r *http.Request) error {

@@ -34,6 +34,8 @@ type saleChange struct {
 	Plans    []sales.Rescheduled
 	Slips    []texts.Text
 	Warnings []string
+	// Unconfirmed means that a Redis failover may lose the change, so its result gets a page with the warnings.
+	Unconfirmed bool
 	// Retyped means that times were confirmed which the preview did not show, so this is their preview.
 	Retyped bool
 }
@@ -46,7 +48,7 @@ func (c *Console) changeSales(action string) handler {
 		switch {
 		case statusOf(err) == http.StatusNotFound:
 			return err
-		case err == nil && !d.DryRun && action != "reschedule" && !d.NothingResumed(): // those two need more than a sentence
+		case err == nil && !d.DryRun && action != "reschedule" && !d.NothingResumed() && !d.Unconfirmed: // those need more than a sentence
 			return c.seeOther(w, r, d.Back(), d.result())
 		}
 		c.render(w, r, d.fail(err), "change", d)
@@ -121,6 +123,7 @@ func (c *Console) applyState(r *http.Request, d *saleChange) error {
 	})
 	d.Chosen = change.Chosen
 	d.Warnings = change.Warnings
+	d.Unconfirmed = change.Unconfirmed
 	d.AlreadySo = err == nil && change.AlreadySo
 	if err != nil || d.DryRun {
 		return err
@@ -298,6 +301,8 @@ type closing struct {
 	Available int64 `json:"available"`      // units that stay unsold
 	Undecided int64 `json:"undecided"`      // reservations that the daemon still settles
 	Unread    int   `json:"unread_buckets"` // they are in neither number
+
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Sum adds up the numbers of the chosen buckets.
@@ -325,7 +330,7 @@ func (c *Console) apiChange(action string, answer func(*saleChange) any) handler
 
 func closingOf(d *saleChange) any {
 	sum := d.Sum()
-	return closing{1, d.DryRun, d.AlreadySo, sum.Available, sum.Undecided, sum.Unread}
+	return closing{1, d.DryRun, d.AlreadySo, sum.Available, sum.Undecided, sum.Unread, d.warningsForAPI()}
 }
 
 func rescheduledOf(d *saleChange) any {

@@ -14,10 +14,14 @@ import (
 
 // changeVersion holds, pauses, resumes or closes a version's buckets.
 func (c *Console) changeVersion(w http.ResponseWriter, r *http.Request) error {
-	d := &saleChange{Action: r.PostFormValue("action"), Single: true}
+	d := &saleChange{step: step{r: r}, Action: r.PostFormValue("action"), Single: true}
 	id, err := c.applyToVersion(r, d)
 	if err != nil {
 		return err
+	}
+	if d.Unconfirmed {
+		c.render(w, r, http.StatusOK, "change", d)
+		return nil
 	}
 	return c.seeOther(w, r, cmp.Or(r.PostFormValue("next"), versionPath(id)), d.result())
 }

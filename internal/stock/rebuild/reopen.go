@@ -24,7 +24,7 @@ func (r *run) reopen(ctx context.Context) error {
 		return err
 	}
 
-	for _, warning := range r.sales.AwaitDurability(ctx, r.config.Redis, ended) {
+	for _, warning := range r.sales.AwaitDurability(ctx, ended) {
 		r.plan.Notes = append(r.plan.Notes, texts.Verbatim(warning))
 	}
 

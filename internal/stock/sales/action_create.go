@@ -68,7 +68,7 @@ func (m *Manager) Create(ctx context.Context, r CreateRequest) (Creation, error)
 	if err := m.unguarded().CreateAll(ctx, r.Specs, r.Actor, r.Progress); err != nil {
 		return creation, err
 	}
-	creation.LateWarnings = m.AwaitDurability(ctx, m.settings().Redis, scopesOfSpecs(r.Specs))
+	creation.LateWarnings = m.AwaitDurability(ctx, scopesOfSpecs(r.Specs))
 
 	return creation, nil
 }

@@ -86,7 +86,7 @@ func (m *Manager) replaceLocked(ctx context.Context, r CreateRequest) (Creation,
 		return Creation{}, err
 	}
 
-	plan.LateWarnings = append(plan.LateWarnings, m.AwaitDurability(ctx, m.settings().Redis, scopesOfSpecs(plan.specs))...)
+	plan.LateWarnings = append(plan.LateWarnings, m.AwaitDurability(ctx, scopesOfSpecs(plan.specs))...)
 
 	return plan.Creation, nil
 }

@@ -57,6 +57,7 @@ func (m *Manager) Reschedule(ctx context.Context, r RescheduleRequest) (change S
 		return change, err
 	}
 	change.Plans = plans
+	change.Warnings = append(change.Warnings, m.AwaitDurability(ctx, change.Scopes())...)
 
 	return change, nil
 }

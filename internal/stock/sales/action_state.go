@@ -32,8 +32,9 @@ type StateChange struct {
 	// AlreadySo means that every bucket that is not left out had the state, in Redis and in the registry.
 	AlreadySo bool
 
-	Abandoned []reservation.Scope // the lost buckets that were closed
-	Warnings  []string            // set only in the result, so that their lookup cannot delay a pause
+	Abandoned   []reservation.Scope // the lost buckets that were closed
+	Warnings    []string            // set only in the result, so that their lookup cannot delay a pause
+	Unconfirmed bool                // one of them says that a Redis failover may lose the change
 }
 
 // Failures lists the sales that needed the change and were left out. The action returns no error for them, because
@@ -128,9 +129,12 @@ func (m *Manager) reviewAndApply(ctx context.Context, r StateRequest, change Sta
 		if err := apply(); err != nil {
 			return change, err
 		}
+
+		change.Warnings = m.AwaitDurability(ctx, change.Scopes())
+		change.Unconfirmed = len(change.Warnings) > 0
 	}
 
-	change.Warnings = m.NotCurrentWarnings(ctx, r.ActivityID, change.Version)
+	change.Warnings = append(change.Warnings, m.NotCurrentWarnings(ctx, r.ActivityID, change.Version)...)
 
 	return change, nil
 }

@@ -30,6 +30,8 @@ type Adjusted struct {
 	Repeated  bool  // an earlier call began it
 	Recovered bool  // Redis already had the units, and PostgreSQL had lost their record
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
+
+	Warnings []string // see [Manager.AwaitDurability]
 }
 
 // Errors of a stock adjustment that was begun. They come with an [Adjusted].
@@ -68,7 +70,22 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 		return Adjusted{}, err
 	}
 
-	return m.carryOut(ctx, s, result)
+	result, err = m.carryOut(ctx, s, result)
+	if !errors.Is(err, ErrAdjustmentUnfinished) {
+		result.Warnings = m.awaitRows(ctx, result.Rows)
+	}
+
+	return result, err
+}
+
+// awaitRows is [Manager.AwaitDurability] for the buckets of a stock adjustment.
+func (m *Manager) awaitRows(ctx context.Context, rows []transfer.Transfer) []string {
+	scopes := make([]reservation.Scope, len(rows))
+	for i, row := range rows {
+		scopes[i] = row.Scope()
+	}
+
+	return m.AwaitDurability(ctx, scopes)
 }
 
 func (s Adjustment) requestID() string {
@@ -216,7 +233,7 @@ func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error
 		return result, fmt.Errorf("%w: %w", ErrAdjustmentUnfinished, err)
 	}
 	if len(rows) > 0 && !s.DryRun {
-		return Adjusted{ID: rows[0].RequestID}.from(books), nil
+		return Adjusted{ID: rows[0].RequestID, Warnings: m.awaitRows(ctx, rows)}.from(books), nil
 	}
 	now := Adjusted{ID: transfer.NewID()}.from(books)
 	result.Total, result.Available = now.Total+plan.Units(), max(now.Available+plan.Units(), 0)

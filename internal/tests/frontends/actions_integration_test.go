@@ -4,8 +4,11 @@ package frontends
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/seckill/reconciler/reservation"
 )
 
 // effect is what an action leaves behind. See [shop.effectOn] for the notation.
@@ -90,7 +93,7 @@ var incompleteCommands = map[string]string{
 func TestEveryFrontEndHasTheSameEffect(t *testing.T) {
 	t.Parallel()
 
-	s := openShop(t)
+	s := openShop(t, "observe")
 
 	for _, row := range table {
 		for _, way := range s.frontEnds(row.action) {
@@ -136,7 +139,7 @@ func TestEveryFrontEndHasTheSameEffect(t *testing.T) {
 func TestChangingAVersionThatIsNotOnSaleWarns(t *testing.T) {
 	t.Parallel()
 
-	s := openShop(t)
+	s := openShop(t, "observe")
 	sale := s.newSale()
 	s.must(s.creations(sku, "2")[0].run(sale))
 
@@ -151,5 +154,63 @@ func TestChangingAVersionThatIsNotOnSaleWarns(t *testing.T) {
 	for _, action := range []string{"/pause", "/resume", "/close"} {
 		check(s.send(s.browser, http.MethodGet, fill(salePath+action, sale), nil, ""))
 		check(s.post(activityPath+action, fields{"reason": reason, "version": "1"}, sale))
+	}
+}
+
+func TestEveryFrontEndWaitsForReplicas(t *testing.T) {
+	t.Parallel()
+
+	s := openShop(t, "observe")
+	s.replyToWait.Store(new("-NOPERM this user has no permissions to run the 'wait' command\r\n"))
+
+	for _, action := range []string{"pause", "resume", "close", "reschedule", "create"} {
+		for _, way := range s.frontEnds(action) {
+			sale := s.newSale()
+			if action == "resume" {
+				s.setState(sale.Scope(0), "paused")
+			}
+
+			s.waits.Store(0)
+			if err := way.run(sale); err != nil || s.waits.Load() != 1 {
+				t.Errorf("%s by %s: %d waits, want 1 whose refusal is no failure: %.600v", action, way.name, s.waits.Load(), err)
+			}
+			s.retire(sale)
+		}
+	}
+}
+
+func TestAChangeThatAReplicaLacksWarns(t *testing.T) {
+	t.Parallel()
+
+	s := openShop(t, "act")
+	form := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}
+	page := func(path, body string) func(reservation.VersionID) (string, error) {
+		return func(sale reservation.VersionID) (string, error) {
+			return s.send(s.browser, http.MethodPost, fill(path, sale), form, body+"&reason=why&form_token="+url.QueryEscape(s.formToken))
+		}
+	}
+	api := func(path string, body fields) func(reservation.VersionID) (string, error) {
+		body["reason"] = reason
+		return func(sale reservation.VersionID) (string, error) { return s.post(path, body, sale) }
+	}
+
+	for name, change := range map[string]func(reservation.VersionID) (string, error){
+		"pause page":      page(activityPath+"/pause", ""),
+		"pause button":    page(salePath, "action=pause"),
+		"withdrawal page": page(salePath+"/supply", "action=withdraw&units=1"),
+		"pause API":       api(salePath, fields{"action": "pause"}),
+		"close API":       api(salePath+"/close", fields{}),
+		"reschedule API":  api(salePath+"/reschedule", fields{"longer_by": "1h"}),
+		"withdrawal API":  api(salePath+"/supply", fields{"action": "withdraw", "units": "1"}),
+	} {
+		for reply, warns := range map[string]bool{":0\r\n": true, ":1\r\n": false} {
+			sale := s.newSale()
+			s.replyToWait.Store(&reply)
+
+			if answer, err := change(sale); err != nil || strings.Contains(answer, "a Redis failover now may lose it") != warns {
+				t.Errorf("%s, with the reply %q: %v, %.600s", name, reply, err, answer)
+			}
+			s.retire(sale)
+		}
 	}
 }

@@ -42,13 +42,16 @@ type shop struct {
 
 	// unreachable is a bucket for which Redis answers as a cluster does whose node is down.
 	unreachable atomic.Pointer[reservation.Scope]
+	// replyToWait, if set, is the reply to WAIT of a master that then has one replica.
+	replyToWait atomic.Pointer[string]
+	waits       atomic.Int64
 
 	adminAddr string
 	browser   *http.Client
 	formToken string
 }
 
-func openShop(t *testing.T) *shop {
+func openShop(t *testing.T, mode string) *shop {
 	t.Helper()
 
 	stack := stacktest.Shared(t)
@@ -59,6 +62,17 @@ func openShop(t *testing.T) *shop {
 		if down := s.unreachable.Load(); down != nil && strings.Contains(strings.Join(command, " "), down.Tag()) {
 			return "-CLUSTERDOWN Hash slot not served\r\n"
 		}
+
+		switch reply := s.replyToWait.Load(); {
+		case reply == nil:
+		case command[0] == "info" && command[len(command)-1] == "replication":
+			const info = "# Replication\r\nrole:master\r\nslave0:ip=replica,state=online\r\nslave1:ip=new,state=wait_bgsave\r\n"
+			return fmt.Sprintf("$%d\r\n%s\r\n", len(info), info)
+		case command[0] == "wait":
+			s.waits.Add(1)
+			return *reply
+		}
+
 		return pass()
 	})
 	s.Shop = plainshop.Open(t, stack, plainshop.Options{Settings: plainshop.Patient(), RedisAddr: proxy})
@@ -72,7 +86,7 @@ func openShop(t *testing.T) *shop {
 	s.must(err)
 	s.browser = &http.Client{Jar: jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
-	s.StartDaemon("RECONCILER_MODE=observe", "RECONCILER_ADMIN_LISTEN="+s.adminAddr,
+	s.StartDaemon("RECONCILER_MODE="+mode, "RECONCILER_ADMIN_LISTEN="+s.adminAddr,
 		fmt.Sprintf("RECONCILER_ADMIN_CHANGE_TOKEN_SHA256=%x", sha256.Sum256([]byte(token))))
 	stacktest.Eventually(t, s.signIn)
 
