@@ -160,7 +160,7 @@ func TestScriptFlags(t *testing.T) {
 		"complete": " flags=allow-oom", "finish": " flags=allow-oom", "compensate": " flags=allow-oom", "transition": " flags=allow-oom", "confirm": " flags=allow-oom",
 		"defer": " flags=allow-oom", "record_send": " flags=allow-oom", "unindex": " flags=allow-oom", "renumber": " flags=allow-oom",
 		"return": " flags=allow-oom", "scan_page": " flags=no-writes", "snapshot": " flags=no-writes", "transfer_read": " flags=no-writes",
-		"denied_calls": " flags=no-writes", "save_identity": " flags=allow-oom", "set_note": " flags=allow-oom",
+		"denied_calls": " flags=no-writes", "node_identity": " flags=no-writes", "save_identity": " flags=allow-oom", "set_note": " flags=allow-oom",
 		"unconfirm": " flags=allow-oom", "hand_over": " flags=allow-oom", "set_state": " flags=allow-oom", "set_times": " flags=allow-oom",
 		"transfer_out": " flags=allow-oom", "transfer_in": " flags=allow-oom", "recount": " flags=allow-oom", "set_rolling": " flags=allow-oom", "set_next_version": " flags=allow-oom",
 	}

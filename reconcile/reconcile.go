@@ -85,6 +85,9 @@ type Options struct {
 
 	// Recheck are scopes whose members a quick run compares even without drift, unless they are large.
 	Recheck []reservation.Scope
+	// FailedOver, if set, says that a scope's node may have lost writes. Losses can cancel out in a count, so a quick run
+	// compares the members of such a scope if its sale is open, whatever their number.
+	FailedOver func(reservation.Scope) bool
 
 	Deep bool // all members of all scopes, instead of those with drift alone
 	Rate int  // members a second that a set pass reads at most; 0: no limit

@@ -352,6 +352,11 @@ func (r *run) suspected(ctx context.Context) map[reservation.Scope]bool {
 			drift[s] = true
 		}
 	}
+	for s, reading := range r.latest {
+		if r.options.FailedOver != nil && r.options.FailedOver(s) && !reading.Closed() && time.Now().Before(reading.Version.EndsAt) {
+			drift[s] = true
+		}
+	}
 	return drift
 }
 

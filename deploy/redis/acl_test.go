@@ -375,6 +375,9 @@ func TestDaemonRole(t *testing.T) {
 		if err := store.SaveIdentity(t.Context(), "test"+s.suffix, "", "x"); err != nil {
 			t.Error(err)
 		}
+		if nodes, err := store.FindNodes(t.Context()); err != nil || len(nodes) == 0 {
+			t.Errorf("identified %v, %v", nodes, err)
+		}
 		if denied := s.denied("seckill-daemon"); len(denied) > 0 {
 			t.Errorf("denied: %v", denied)
 		}

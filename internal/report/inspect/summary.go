@@ -361,6 +361,8 @@ type facts struct {
 	unregistered []reservation.VersionID // our sales that neither the registry nor a task knows
 	unsearched   bool                    // the search for those has failed
 	neverFenced  []reservation.Scope     // those that await their first fencing
+
+	unreconciledRedis bool // a node has restarted or been replaced since its last reconciliation, or does not say
 }
 
 func (f *facts) covers(id reservation.VersionID) bool {
@@ -484,6 +486,7 @@ func (f *facts) readBoth(ctx context.Context, mostEnded int) {
 	if err == nil {
 		f.readServerChange(ctx, notes.Name)
 	}
+	f.readRedisFailover(ctx)
 	for i, note := range notes.Readings {
 		if note.NeverFenced() {
 			f.neverFenced = append(f.neverFenced, notes.Scopes[i])

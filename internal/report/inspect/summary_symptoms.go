@@ -371,6 +371,7 @@ func (f *facts) doubts(s sales) (all []symptom) {
 	}
 	f.doubtReconciliation(add)
 	f.doubtLostCommits(add)
+	f.doubtRedisFailover(add)
 	return all
 }
 

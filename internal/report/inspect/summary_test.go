@@ -110,8 +110,15 @@ func TestStatusSummary(t *testing.T) {
 		{"an incomplete comparison proves nothing", Warn, "cannot be checked", "report show r1", func(f *facts) {
 			f.compared.Verdict = reconcile.VerdictIncomplete
 		}},
+		{"a Redis failover is no all-clear", Warn, "cannot be checked", "reconcile --deep", func(f *facts) {
+			f.unreconciledRedis = true
+		}},
 		{"a lost sale is why the comparison is incomplete", Bad, "1 thing needs you.", "task approve --kind config_missing", func(f *facts) {
 			f.Snapshots[0].State, f.compared.Verdict = "", reconcile.VerdictIncomplete
+		}},
+		{"and why its node is not reconciled", Bad, "1 thing needs you.", "task approve --kind config_missing", func(f *facts) {
+			f.Snapshots[0].State = ""
+			f.unreconciledRedis = true
 		}},
 		{"a known risk survives an outage", Bad, "1 sale may be unable to sell. 1 order may be a double sale.", "Redis: it is unreachable", func(f *facts) {
 			f.Snapshots[0].Err, f.redisErr = lua.ErrUnreachable, lua.ErrUnreachable

@@ -33,6 +33,7 @@ type Manual struct {
 func (p *Repairer) Run(ctx context.Context, runner *Runner, m Manual) (Outcome, error) {
 	c, keeper := p.settings(), p.allocator.As(m.Actor)
 	runner.Reconciler = p.Reconciler(redisstore.Mender{Mendable: p.redis}, keeper)
+	runner.Redis = p.redis
 	o := Options(c, m.Filter, m.Deep)
 	o.Checks = m.Checks
 	o.Progress = m.Progress

@@ -19,10 +19,12 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
 )
 
-// Runner carries out runs. All fields but Archive, Sales and Overdue are needed.
+// Runner carries out runs. All fields but Archive, Sales, Overdue and Redis are needed.
 type Runner struct {
 	Reconciler *reconcile.Reconciler
 	Store      *pgstore.Store
@@ -34,8 +36,11 @@ type Runner struct {
 	Sales   SaleFinder
 	// Overdue adds the reservations that should have been decided by now.
 	Overdue func(context.Context, *reconcile.Report)
+	// Redis lets a run of everything count as the first after a Redis failover.
+	Redis *redisstore.Store
 
-	drift driftMemory
+	drift     driftMemory
+	oversized oversizedNodes
 }
 
 // SaleFinder names the sales that nobody has registered.
@@ -93,6 +98,8 @@ type Outcome struct {
 	Opened    int // tasks that were reported, new or not
 	Resolved  int // tasks that are over
 	NotStored error
+	// NeedsDeepRun says that a quick run has too little time for the reservations of a replaced Redis node.
+	NeedsDeepRun bool
 }
 
 const (
@@ -138,6 +145,10 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 		return Outcome{}, err
 	}
 	o.RestEnded, o.Recheck = r.mayRest(ctx, o), append(r.toRecheck(ctx, q, evaluation), r.drift.deepScopes(ctx, r.Store, q)...)
+	replaced := r.replacedNodes(ctx, q)
+	if len(replaced) > 0 {
+		o.FailedOver = func(s reservation.Scope) bool { return r.Redis.OnNodes(ctx, s, replaced) }
+	}
 	// A run that cannot be stored still compares.
 	var out Outcome
 	if !q.NoStore {
@@ -164,6 +175,9 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 		out.NotStored = errors.Join(out.NotStored, r.archive(report))
 	default:
 		r.save(ctx, q, evaluation, &out)
+		if out.NotStored == nil && o.Resume == nil { // a resumed run may have read some scopes before the failover
+			out.NotStored = r.noteReconciled(ctx, replaced, &out)
+		}
 	}
 	return out, nil
 }

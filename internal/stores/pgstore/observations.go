@@ -18,7 +18,7 @@ import (
 // ObservationLasts is how long an observation counts. The daemon renews each one well within that time.
 const ObservationLasts = 90 * time.Second
 
-// Observations are what the leader has seen lately. Apart from the evictions and OnSale, what is older than
+// Observations are what the leader has seen lately. Apart from the evictions, OnSale and RedisNodes, what is older than
 // [ObservationLasts] is left out.
 type Observations struct {
 	Waits     *worker.Waits // nil: nobody has looked lately
@@ -28,6 +28,8 @@ type Observations struct {
 	Evictions Evictions
 	Gateways  *gatewayreport.Watch // nil unless a gateway service has reported
 	OnSale    map[string]int64     // the last value of current_version, for each activity with imported sales that ever had the key
+
+	RedisNodes map[int64]string // the identity of each node as of its last reconciliation
 }
 
 // StockImpact are the sales in which Redis has long offered other units than the shop has free.
@@ -145,13 +147,13 @@ func (s *Store) LastObservations(ctx context.Context) (Observations, error) {
 }
 
 func (s *Store) observationsWithin(ctx context.Context, age time.Duration) (o Observations, err error) {
-	rows, err := s.pool.Query(ctx, `SELECT subject, value::text FROM seckill.observation WHERE seen_at > clock_timestamp() - $1::interval OR subject IN ($2, $3)`,
-		age, subjectEvictions, subjectOnSale)
+	rows, err := s.pool.Query(ctx, `SELECT subject, value::text FROM seckill.observation WHERE seen_at > clock_timestamp() - $1::interval OR subject IN ($2, $3, $4)`,
+		age, subjectEvictions, subjectOnSale, subjectRedisNodes)
 	if err == nil {
 		var subject, value string
 		into := map[string]any{
 			subjectWaits: &o.Waits, subjectStock: &o.Stock, subjectReselling: &o.Reselling, subjectDisks: &o.Disks, subjectEvictions: &o.Evictions,
-			subjectOnSale: &o.OnSale, subjectGateways: &o.Gateways,
+			subjectOnSale: &o.OnSale, subjectGateways: &o.Gateways, subjectRedisNodes: &o.RedisNodes,
 		}
 		_, err = pgx.ForEachRow(rows, []any{&subject, &value}, func() error {
 			if into[subject] == nil { // of a newer release

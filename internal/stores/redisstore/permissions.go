@@ -125,15 +125,28 @@ func loadScripts(ctx context.Context, master *redis.Client) servicehealth.Script
 	return found
 }
 
+// trialScope is a scope that never exists. Its keys only pick a node.
+func trialScope(bucket int64) reservation.Scope {
+	return reservation.Scope{ActivityID: "reconciler-trial", SKUID: "none", Version: 1, Bucket: bucket}
+}
+
+// trialsOf returns the first trial buckets that a master holds.
+func (s *Store) trialsOf(ctx context.Context, master *redis.Client) (buckets []int64) {
+	for bucket := int64(0); bucket < trialBuckets && len(buckets) < trialsPerMaster; bucket++ {
+		if s.NodeOf(ctx, trialScope(bucket)) == master.Options().Addr {
+			buckets = append(buckets, bucket)
+		}
+	}
+
+	return buckets
+}
+
 // runTrials returns the first error of some snapshots on the master.
 func (s *Store) runTrials(ctx context.Context, master *redis.Client) error {
 	batch := s.reader.Batch()
 	var trials []*lua.Result[lua.SnapshotReply]
-	for bucket := int64(0); bucket < trialBuckets && len(trials) < trialsPerMaster; bucket++ {
-		scope := reservation.Scope{ActivityID: "reconciler-trial", SKUID: "none", Version: 1, Bucket: bucket}
-		if s.NodeOf(ctx, scope) == master.Options().Addr {
-			trials = append(trials, batch.Snapshot(scope))
-		}
+	for _, bucket := range s.trialsOf(ctx, master) {
+		trials = append(trials, batch.Snapshot(trialScope(bucket)))
 	}
 	_ = batch.Run(ctx) // each call has its own error
 	for _, trial := range trials {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -50,8 +51,9 @@ func (e write) String() string {
 }
 
 const (
-	clockKey    = "clock"
-	controlSlot = "control" // has the keys that belong to no scope
+	clockKey     = "clock"
+	failoversKey = "failovers" // their count stands for the identity of the server
+	controlSlot  = "control"   // has the keys that belong to no scope
 )
 
 // slotOf is what steps call a scope.
@@ -71,6 +73,9 @@ func (m *master) learn(source string) {
 		return
 	}
 	twin := strings.ReplaceAll(source, "'TIME'", "'HMGET', '"+clockKey+"', 's', 'us'")
+	if source == lua.NodeIdentitySource {
+		twin = "#!lua flags=no-writes\nreturn '/' .. (redis.call('GET', '" + failoversKey + "') or 0)"
+	}
 	s := script{sha: m.ScriptLoad(m.w.ctx, twin).Val()}
 	if match := scriptName.FindStringSubmatch(source); match != nil {
 		s.name = match[1]
@@ -272,6 +277,7 @@ func (m *master) failOver(slot string, lost int) {
 		}
 	}
 	m.log[slot] = m.log[slot][:len(m.log[slot])-lost]
+	m.w.must(m.Incr(m.w.ctx, failoversKey).Err())
 	defer m.setClock(m.now)
 	for _, e := range m.log[slot] {
 		m.setClock(e.at)

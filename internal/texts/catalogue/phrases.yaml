@@ -519,6 +519,12 @@ problem.unreconciled_change:
 problem.unreconciled_change_step:
   en: To rule out lost orders, run `reconciler reconcile --deep`. The next quick reconciliation also looks for them, but not in closed or long-ended sales.
   zh: 要排除订单丢失，请执行 `reconciler reconcile --deep`。下一次快速对账也会查找，但不包括已关闭或早已结束的秒杀。
+problem.redis_failover:
+  en: A Redis node may have restarted or been replaced since its last reconciliation
+  zh: 上次对账之后，可能有 Redis 节点重启或被替换
+problem.redis_failover_step:
+  en: Check again in a minute. If this lasts, run `reconciler reconcile --deep` to rule out lost reservations.
+  zh: 请一分钟后再看。若仍未消除，请执行 `reconciler reconcile --deep`，以排除预占丢失。
 problem.not_comparing:
   en: The last three quick reconciliations did not run
   zh: 最近三次快速对账都没有执行

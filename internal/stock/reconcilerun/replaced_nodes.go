@@ -1,0 +1,81 @@
+package reconcilerun
+
+import (
+	"context"
+	"maps"
+	"sync"
+
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reconcile"
+)
+
+// oversizedNodes are the replaced nodes whose reservations a quick run could not compare in its time. Every later one
+// would fail likewise, so they wait for a deep run.
+type oversizedNodes struct {
+	mu    sync.Mutex
+	nodes redisstore.NodeIdentities
+}
+
+func (o *oversizedNodes) add(nodes redisstore.NodeIdentities) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	if o.nodes == nil {
+		o.nodes = redisstore.NodeIdentities{}
+	}
+	maps.Copy(o.nodes, nodes)
+}
+
+func (o *oversizedNodes) removeFrom(nodes redisstore.NodeIdentities) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	maps.DeleteFunc(nodes, func(node int64, identity string) bool { return o.nodes[node] == identity })
+}
+
+// replacedNodes returns the Redis nodes that have restarted or been replaced since their last reconciliation, if this
+// run can be the next. It must precede the run's first read, so that a failover during the run calls for another.
+// A node that cannot be identified stays unreconciled.
+func (r *Runner) replacedNodes(ctx context.Context, q Request) redisstore.NodeIdentities {
+	if r.Redis == nil || q.NoStore || !q.Options.Filter.All() || len(q.Options.Checks) > 0 {
+		return nil
+	}
+
+	reconciled, _ := r.Store.RedisNodes(ctx)
+	now, _ := r.Redis.IdentifyNodes(ctx, reconciled)
+	replaced := now.ReplacedSince(reconciled)
+
+	if !q.Options.Deep {
+		r.oversized.removeFrom(replaced)
+	}
+
+	return replaced
+}
+
+// noteReconciled records the nodes on which the run has compared everything.
+func (r *Runner) noteReconciled(ctx context.Context, replaced redisstore.NodeIdentities, out *Outcome) error {
+	reconciled := redisstore.NodeIdentities{}
+
+	for name, identity := range replaced {
+		node := redisstore.NodeIdentities{name: identity}
+		complete := true
+		lacksTime := false
+
+		for _, gap := range out.Report.Incomplete {
+			if gap.Scope == nil || r.Redis.OnNodes(ctx, gap.Scope.Reservation(), node) {
+				complete = false
+				lacksTime = lacksTime || (gap.Scope != nil && gap.Source == reconcile.SourceTime)
+			}
+		}
+
+		switch {
+		case lacksTime && out.Report.Mode == reconcile.ModeQuick:
+			r.oversized.add(node)
+			out.NeedsDeepRun = true
+		case complete:
+			reconciled[name] = identity
+		}
+	}
+
+	return r.Store.NoteRedisNodesReconciled(ctx, reconciled)
+}
