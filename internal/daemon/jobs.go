@@ -109,7 +109,7 @@ func (d *Daemon) workers() []periodicJob {
 	}
 }
 
-// jobs are the jobs of [JobNames] that no setting switches off, and the parts of early recovery's hints.
+// jobs are the jobs of [JobNames] that no setting switches off, the parts of early recovery's hints, and [FailoverWatch].
 func (d *Daemon) jobs() []schedule.Job {
 	c := d.cfg
 	impacts := func(ctx context.Context) (schedule.Result, error) {
@@ -143,6 +143,7 @@ func (d *Daemon) jobs() []schedule.Job {
 		schedule.Job{Name: JobProbe, Schedule: "@every 30s", Limit: 30 * time.Second, Run: yielding(probe)})
 	jobs = append(jobs, d.hintJobs()...)
 	jobs = append(jobs, d.fullSalesJobs()...)
+	jobs = append(jobs, d.failoverJob())
 
 	detectors := d.detectors()
 	for i, job := range jobs {

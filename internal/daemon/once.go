@@ -60,6 +60,9 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 func (d *Daemon) compareOnce(ctx context.Context) (reconcilerun.Outcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Reconcile.QuickLimit)
 	defer cancel()
+	if err := d.newFailoverWatch().Search(ctx); err != nil {
+		d.log.Warn("the next run may not notice a Redis failover", "error", err)
+	}
 	out, err := d.runner.Run(ctx, d.request(ctx, false))
 	if err == nil {
 		d.placeOrders(ctx, out.Report)

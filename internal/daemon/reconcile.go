@@ -43,6 +43,7 @@ func (d *Daemon) openReconciliation(ctx context.Context) (err error) {
 	d.runner = reconcilerun.NewRunner(postgres, d.cfg, holder(), d.log)
 	d.runner.Reconciler = d.reconciling.Repairer.Reconciler(d.LogChanges(redis), d.keeper(d.reconciling))
 	d.runner.Sales = d.discovery
+	d.runner.Redis = redis
 	d.redisWatch = &reconcilerun.RedisWatch{Redis: redis, Postgres: postgres, Groups: d.consumerGroups}
 	d.Monitor.DriftIsOver = d.runner.DriftIsOver
 	return nil
@@ -90,7 +91,13 @@ func (d *Daemon) compare(ctx context.Context, c *reconciliation) (schedule.Resul
 	d.placeOrders(limited, out.Report)
 	d.deleteRoutineReports(ctx)
 	d.refreshSaleReports(ctx, out.Report)
-	return counted(out), errors.Join(context.Cause(ctx), c.failure(d.log, out.Report), out.NotStored, d.keepCurrent(ctx), d.watchRedis(ctx, c, out.Report))
+
+	var notRequested error
+	if out.NeedsDeepRun {
+		notRequested = d.requestRun(ctx, JobReconcileDeep)
+	}
+
+	return counted(out), errors.Join(context.Cause(ctx), c.failure(d.log, out.Report), out.NotStored, notRequested, d.keepCurrent(ctx), d.watchRedis(ctx, c, out.Report))
 }
 
 // refreshSaleReports does not fail the pass, because the sale reports are also checked on their own schedule.

@@ -1,0 +1,121 @@
+package daemon
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stock/reconcilerun"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// FailoverWatch is the log's name for the work that follows a restart or replacement of a Redis node. It only hastens
+// the jobs [JobReconcileQuick] and [JobTransfer], and obeys their pauses.
+const FailoverWatch = JobReconcileQuick + "/failover"
+
+const (
+	// Just after a failover, a pool may still lead to the old master, or another run may hold a sale's repair lock.
+	reapplyAttempts = 3
+	reapplyPause    = 250 * time.Millisecond
+)
+
+// newFailoverWatch uses the workers' connections: they are the first to follow a failover, and no reconciliation occupies them.
+func (d *Daemon) newFailoverWatch() *reconcilerun.FailoverWatch {
+	return &reconcilerun.FailoverWatch{Redis: d.Redis, Postgres: d.Postgres}
+}
+
+func (d *Daemon) failoverJob() schedule.Job {
+	watch := d.newFailoverWatch()
+	var logged redisstore.NodeIdentities
+
+	return schedule.Job{
+		Name: FailoverWatch, Schedule: "@every 1s", Limit: 30 * time.Second, Auxiliary: true,
+		Run: func(ctx context.Context) (schedule.Result, error) {
+			nodes, err := watch.Replaced(ctx)
+			if err != nil || len(nodes) == 0 {
+				return nil, err
+			}
+
+			if !maps.Equal(nodes, logged) {
+				d.log.Warn("a Redis node has restarted or been replaced, and may have lost its last writes", "count", len(nodes))
+				logged = nodes
+			}
+
+			if err := d.recoverNodes(ctx, watch, nodes); err != nil {
+				return nil, err
+			}
+			watch.Handled(nodes)
+
+			return nil, nil
+		},
+	}
+}
+
+// recoverNodes first stops the sales that must not sell, then asks for a reconciliation, and repeats lost withdrawals.
+func (d *Daemon) recoverNodes(ctx context.Context, watch *reconcilerun.FailoverWatch, nodes redisstore.NodeIdentities) error {
+	control, err := d.Postgres.Jobs.Control(ctx)
+	if err != nil {
+		return err
+	}
+
+	if !slices.Contains(control.Paused, JobReconcileQuick) {
+		d.reapplyLostChanges(ctx, watch, nodes)
+	}
+
+	if err := d.requestRun(ctx, JobReconcileQuick); err != nil {
+		return err
+	}
+
+	if !slices.Contains(control.Paused, JobTransfer) {
+		tally, _ := d.transfers.worker.Pass(ctx) // its own job reports an error that lasts
+		d.recordPass(tally)
+	}
+
+	return nil
+}
+
+// reapplyLostChanges leaves what it cannot repair to the reconciliation that follows, which opens a task for it.
+func (d *Daemon) reapplyLostChanges(ctx context.Context, watch *reconcilerun.FailoverWatch, nodes redisstore.NodeIdentities) {
+	q := d.request(ctx, false)
+	if q.Options.Repair == nil {
+		return
+	}
+
+	q.Tasks = false
+	q.Options.Checks = []string{reconcile.CheckStateRegressed, reconcile.CheckTimesChanged}
+	q.Options.Settle = 0 // the repair reads both sides again, under a lock that keeps operators' changes out
+
+	runner := reconcilerun.NewRunner(d.Postgres, d.cfg, holder(), d.log)
+	runner.Reconciler = d.Services.Repairer.Reconciler(d.LogChanges(d.Redis), d.keeper(d.Services))
+
+	for attempt := range reapplyAttempts {
+		pause(ctx, time.Duration(attempt)*reapplyPause)
+
+		lost, err := watch.LostChanges(ctx, nodes)
+		if err != nil {
+			continue
+		}
+		if len(lost) == 0 {
+			return
+		}
+
+		q.Options.Only = func(s reservation.Scope) bool { return lost[s.VersionID()] && d.Redis.OnNodes(ctx, s, nodes) }
+		if out, err := runner.Run(ctx, q); err == nil {
+			d.logReapplied(out.Report)
+		}
+	}
+}
+
+// requestRun starts a job ahead of its schedule, unless it is off or paused.
+func (d *Daemon) requestRun(ctx context.Context, job string) error {
+	control, err := d.Postgres.Jobs.Control(ctx)
+	if err != nil || OffBy(d.cfg, job) != "" || slices.Contains(control.Paused, job) {
+		return err
+	}
+
+	return d.Postgres.Jobs.RequestRun(ctx, job, actor)
+}

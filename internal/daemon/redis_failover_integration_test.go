@@ -1,0 +1,146 @@
+//go:build integration
+
+package daemon_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// restartFromBefore makes the changes, and restarts Redis from a snapshot that lacks them.
+func (s *sale) restartFromBefore(change func()) {
+	s.t.Helper()
+
+	s.must(s.redis.Save(s.t.Context()).Result())
+	change()
+	s.must(nil, s.stack.Redis().Restart(s.t.Context()))
+}
+
+func TestChangesThatARestartLosesAreReappliedAtOnce(t *testing.T) {
+	t.Parallel()
+
+	hideInfo := func(s *sale) {
+		s.config.Redis.Addrs = []string{stacktest.RedisProxy(s.t, s.stack.Redis().Addr(), func(command []string, pass func() string) string {
+			if command[0] == "info" {
+				return "-ERR unknown command 'info'\r\n"
+			}
+			return pass()
+		})}
+	}
+	forbidInfo := func(s *sale) { s.must(s.redis.Do(s.t.Context(), "acl", "setuser", "default", "-info").Result()) }
+
+	for name, c := range map[string]struct {
+		prepare     func(*sale)
+		startsLater bool
+	}{
+		"a running daemon":               {prepare: func(*sale) {}},
+		"a daemon that starts afterward": {prepare: func(*sale) {}, startsLater: true},
+		"a proxy hides INFO":             {prepare: hideInfo},
+		"INFO is forbidden":              {prepare: forbidInfo},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newSale(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}), onlyAfterFailovers)
+			c.prepare(s)
+			changes := s.awaitLostChanges()
+
+			if !c.startsLater {
+				s.serve().awaitLog(1, logHolding)
+			}
+			s.restartFromBefore(changes.make)
+			if c.startsLater {
+				s.serve()
+			}
+
+			changes.wantReapplied()
+		})
+	}
+}
+
+func TestNothingIsReappliedWhereRepairsAreNotWanted(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}), onlyAfterFailovers)
+	s.restartFromBefore(s.awaitLostChanges().make)
+
+	sells := func(change func(*config.Config)) bool {
+		s.steps(s.open(func(o *daemon.Options) { change(&o.Config) }), daemon.FailoverWatch)
+		return s.redis.HGet(t.Context(), reservation.DefaultKeyspace.Meta(s.scope), "state").Val() == reservation.ScopeActive
+	}
+	unchanged := func(*config.Config) {}
+
+	if !sells(func(c *config.Config) { c.Mode = config.ModeObserve }) {
+		t.Error("an observing daemon has paused the sale")
+	}
+	if !sells(func(c *config.Config) { c.Reconcile.Repair = config.RepairOff }) {
+		t.Error("the sale was paused although repairs are off")
+	}
+
+	s.exec(`UPDATE seckill.job SET paused = true, paused_by = 'ann', paused_at = now() WHERE name = $1`, daemon.JobReconcileQuick)
+	if !sells(unchanged) {
+		t.Error("the sale was paused although the reconciliation is paused")
+	}
+
+	s.exec(`DELETE FROM seckill.job`)
+	if sells(unchanged) {
+		t.Error("the sale still sells")
+	}
+}
+
+func TestTheFinancialRiskIsUnknownUntilTheNodeIsReconciled(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}), onlyAfterFailovers, func(c *config.Config) { c.Reconcile.Deep = "@every 1000h" })
+	d := s.open()
+	want := func(when string, doubt bool) {
+		t.Helper()
+
+		if risk := d.StatusSummary(t.Context()).Money.Short.EN; (risk == riskUnknown) != doubt {
+			t.Errorf("%s: %q; want a doubt: %t", when, risk, doubt)
+		}
+	}
+
+	s.steps(d, daemon.JobRefence, daemon.JobImpact, daemon.FailoverWatch, daemon.JobReconcileQuick)
+	want("before a restart", false)
+
+	s.restartFromBefore(func() {})
+	want("before the daemon has noticed", true)
+
+	s.steps(d, daemon.FailoverWatch)
+	want("before the reconciliation", true)
+
+	s.steps(d, daemon.JobReconcileQuick)
+	want("after it", false)
+
+	// At this rate, the second page of reservations is beyond a quick run's time.
+	for range 30 {
+		s.mustOrder(s.reserve(time.Hour))
+	}
+	s.restartFromBefore(func() {})
+	slow := s.open(func(o *daemon.Options) {
+		o.Config.Reconcile.Rate = 1
+		o.Config.Reconcile.Batch = 10
+		o.Config.Reconcile.QuickLimit = 5 * time.Second
+	})
+
+	_, _ = slow.Step(t.Context(), daemon.JobReconcileQuick) // it is incomplete
+	s.steps(slow, daemon.JobReconcileQuick)
+	want("after a run that was too short, and one that only counts", true)
+
+	requested := saletest.Column[string](t, s.db, `SELECT name FROM seckill.job WHERE run_requested_at IS NOT NULL`)
+	if !slices.Contains(requested, daemon.JobReconcileDeep) {
+		t.Errorf("requested %v, want a deep reconciliation", requested)
+	}
+
+	s.steps(d, daemon.JobReconcileDeep)
+	want("after the deep reconciliation", false)
+}
