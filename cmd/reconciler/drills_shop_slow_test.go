@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/seckill/reconciler/internal/demo/answercheck"
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
@@ -150,12 +152,23 @@ func (s *drillShop) createOrder(body []byte) {
 	if s.has("seckill.reservation_claim", p.ID) {
 		return
 	}
-	s.must(p.Sell(s.t.Context(), s.db))
+	s.sellOnceAllowed(p)
 	batch := s.scripts.Batch()
 	for _, status := range []reservation.Status{reservation.StatusEnqueued, reservation.StatusOrderCreated} { // the gateway's mark may be late
 		batch.Transition(p.Scope, lua.TransitionArgs{ReservationID: p.ID, Target: status})
 	}
 	_ = batch.Run(s.t.Context())
+}
+
+// sellOnceAllowed retries while orders wait for the daemon, as they do after a restore to a new timeline.
+func (s *drillShop) sellOnceAllowed(p saletest.Purchase) {
+	stacktest.Eventually(s.t, func() error {
+		err := p.Sell(s.t.Context(), s.db)
+		if refusal, is := errors.AsType[*pgconn.PgError](err); !is || refusal.Code != "SK010" {
+			s.must(err)
+		}
+		return err
+	})
 }
 
 // sellUnattended ends a sale in which purchases got stuck at every stage.
