@@ -59,19 +59,50 @@ func (t *Text) UnmarshalText(text []byte) error {
 
 // fill replaces each {name}. args are pairs of a name and a value. Braces within a value stay as they are.
 func (t Text) fill(args ...any) Text {
-	if !strings.Contains(t.EN+t.ZH, "{") {
-		return t
+	return Text{
+		EN: fillIn(t.EN, args, func(value Text) string { return value.EN }),
+		ZH: fillIn(t.ZH, args, func(value Text) string { return value.ZH }),
 	}
-	var en, zh []string
-	for i := 0; i+1 < len(args); i += 2 {
-		name := fmt.Sprintf("{%s}", args[i])
-		value, translated := args[i+1].(Text)
-		if !translated {
-			value = Verbatim(fmt.Sprint(args[i+1]))
+}
+
+// fillIn makes one pass, so braces in a value stay as they are. A [strings.Replacer] costs too much for thousands of tasks.
+func fillIn(template string, args []any, inLanguage func(Text) string) string {
+	var filled strings.Builder
+
+	for {
+		before, rest, found := strings.Cut(template, "{")
+		if !found {
+			return filled.String() + template
 		}
-		en, zh = append(en, name, value.EN), append(zh, name, value.ZH)
+
+		filled.WriteString(before)
+
+		name, after, closed := strings.Cut(rest, "}")
+		if value, given := valueOf(name, args); closed && given {
+			filled.WriteString(inLanguage(value))
+			template = after
+		} else {
+			filled.WriteByte('{')
+			template = rest
+		}
 	}
-	return Text{strings.NewReplacer(en...).Replace(t.EN), strings.NewReplacer(zh...).Replace(t.ZH)}
+}
+
+// valueOf looks a name up in pairs of names and values.
+func valueOf(name string, args []any) (_ Text, given bool) {
+	for i := 0; i+1 < len(args); i += 2 {
+		if args[i] != name {
+			continue
+		}
+
+		if value, translated := args[i+1].(Text); translated {
+			return value, true
+		}
+
+		return Verbatim(fmt.Sprint(args[i+1])), true
+	}
+
+	return Text{}, false
 }
 
 // Sentences joins whole sentences and skips empty ones.

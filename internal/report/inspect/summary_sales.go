@@ -247,10 +247,10 @@ func faultInKeys(b stores.LiveBucket) Problem {
 	case b.State == reservation.ScopePrepared && state != reservation.ScopeActive:
 		return Problem{Title: texts.Say("problem.not_opened"), Step: texts.Say("problem.not_opened_step"), rank: rankSale, kind: "not_opened"}
 	case !r.Configured():
-		return ofKind(reservation.TaskConfigMissing, about, false)
+		return outlineOfKind(reservation.TaskConfigMissing, about, false)
 	case r.Initial != r.Available+r.Reserved:
-		return ofKind(reservation.TaskInvariantBroken, about, state == reservation.ScopePaused)
+		return outlineOfKind(reservation.TaskInvariantBroken, about, state == reservation.ScopePaused)
 	default:
-		return ofKind(reconcile.CheckStateRegressed, about, false)
+		return outlineOfKind(reconcile.CheckStateRegressed, about, false)
 	}
 }
