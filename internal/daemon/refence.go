@@ -2,9 +2,12 @@ package daemon
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/seckill/reconciler/internal/schedule"
+	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/worker"
 )
 
@@ -33,5 +36,11 @@ func (d *Daemon) refenceAndPromise(ctx context.Context) (*worker.Tally, error) {
 		return tally, err
 	}
 
-	return tally, d.Postgres.NoteActing(ctx, !d.Stores.Mode.Observes(ctx))
+	// A failover often leaves the mode unread for a second. The pass has then fenced nothing, and orders must go on waiting.
+	refusal, observes := errors.AsType[*mode.ObserveError](d.MayChange(ctx))
+	if observes && refusal.State.Unread != nil {
+		return tally, fmt.Errorf("cannot tell whether to fence again: %w", refusal.State.Unread)
+	}
+
+	return tally, d.Postgres.NoteActing(ctx, !observes)
 }

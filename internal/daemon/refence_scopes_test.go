@@ -3,6 +3,8 @@ package daemon_test
 import (
 	"testing"
 
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
@@ -40,5 +42,24 @@ func TestOnlyScopesThatAreNotFencedAgainWait(t *testing.T) {
 	}
 	if err := quiet.is(reservation.StatusReleased, goesToo); err != nil {
 		t.Errorf("in the scope that never released: %v", err)
+	}
+}
+
+// After a promotion, orders wait only while acted_at is set, and the job is repeated at once only if it has failed.
+func TestAnUnreadableModeDoesNotEndTheWaitOfOrders(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.Shared(t))
+	d := s.open()
+	s.steps(d, daemon.JobRefence)
+
+	s.exec(`ALTER TABLE seckill.mode_switch RENAME TO unreadable`)
+	stacktest.Await(t, "a failed reading of the mode", func() bool { return d.Mode(t.Context()).Unread != nil })
+
+	if _, err := d.Step(t.Context(), daemon.JobRefence); err == nil {
+		t.Error("a pass that could fence nothing has succeeded")
+	}
+	if !saletest.Value[bool](t, s.db, `SELECT acted_at IS NOT NULL FROM seckill.server_identity`) {
+		t.Error("the daemon has told PostgreSQL that it does not act")
 	}
 }
