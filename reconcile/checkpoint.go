@@ -198,8 +198,9 @@ func (p *positions) get(ctx context.Context, o Options) (map[skuName]position, m
 	return p.at, p.turns
 }
 
+// keep ignores a run of some sales, which would make the next one forget all the others.
 func (p *positions) keep(ctx context.Context, o Options, at map[skuName]position, turns map[skuName]turn) {
-	if !o.limited(ctx) {
+	if !o.limited(ctx) || !o.selectsAll() {
 		return
 	}
 	p.mu.Lock()

@@ -34,8 +34,10 @@ func newMall(n, running int) *mall {
 	return m
 }
 
-func (m *mall) SKUs(ctx context.Context, _, _ string) ([]stockcount.SKU, error) {
-	return m.skus, ctx.Err()
+func (m *mall) SKUs(ctx context.Context, _, skuID string) ([]stockcount.SKU, error) {
+	other := func(sku stockcount.SKU) bool { return skuID != "" && sku.SKUID != skuID }
+
+	return slices.DeleteFunc(slices.Clone(m.skus), other), ctx.Err()
 }
 
 func (m *mall) Freeze(ctx context.Context) (stockcount.Frozen, error) {
@@ -126,5 +128,32 @@ func TestAnEndedSaleThatStandsStillRests(t *testing.T) {
 		want("after a change", rest, VerdictDrift, 7)
 		want("while it drifts", rest, VerdictDrift, 7)
 		want("unasked", Options{}, VerdictDrift, 0)
+	})
+}
+
+// The daemon repairs a full sale between its scheduled runs.
+func TestARunOfOneSaleCostsNoOtherItsTurn(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const skus = 10 * groupSKUs
+
+		m := newMall(skus, 1)
+		r := &Reconciler{Registry: m, Stocks: m, Orders: m}
+		full := reservation.Selection{ActivityID: m.sku.ActivityID, SKUID: m.skus[skus-1].SKUID}
+		judged := map[Scope]bool{}
+
+		for range 5 {
+			for _, s := range runFor(t, r, 7500*time.Millisecond, Options{}).Scopes {
+				if s.Verdict != VerdictIncomplete {
+					judged[s.Scope] = true
+				}
+			}
+
+			runFor(t, r, 7500*time.Millisecond, Options{Filter: full})
+		}
+
+		if len(judged) != skus {
+			t.Errorf("five runs gave %d of %d scopes a verdict", len(judged), skus)
+		}
 	})
 }
