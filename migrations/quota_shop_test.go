@@ -182,7 +182,11 @@ func consumeIn(t *testing.T, conn *pgx.Conn, isolation, sql, message string) (re
 // wantExactlyTheQuota races more buyers than units. The shop's row, if a statement locks it, comes before or after the order.
 func (s *quotaShop) wantExactlyTheQuota(t *testing.T, url, isolation string, statements ...string) {
 	t.Helper()
-	const quota, buyers = 150, 200
+	const (
+		quota  = 150
+		buyers = 200
+	)
+
 	s.register(t, 1, quota)
 
 	var messages []string
