@@ -185,6 +185,9 @@ var free = []string{
 	// What Redis should offer.
 	"CountedStocks", "FreeStock", "NoteTallies", "Owed", "Recipients", "RestoreRoll", "RolledInto", "StockRows", "Stocks", "Tally",
 
+	// The quota, and what the daemon tells its check.
+	"ExamineQuota", "FullVersions", "MarkQuotasUnknown", "NoteActing", "QuotaRoom", "UnknownQuotas",
+
 	// The reference stock.
 	"ClosedTotals", "CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock",
 

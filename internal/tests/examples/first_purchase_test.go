@@ -52,6 +52,7 @@ func TestSlowFirstPurchase(t *testing.T) {
 
 	r.followAll(r.readPage("../operate/stock.md"))
 	r.tryUnpaidRush()
+	r.tryLatePayments()
 
 	r.tryConsumersRule()
 	r.tryMissingAddress()
@@ -78,6 +79,37 @@ func (r *reader) tryUnpaidRush() {
 	r.enter(`psql -q -1 -v ON_ERROR_STOP=1 -v unpaid_for='0 minutes' "$SHOP_URL" \
 		-c 'UPDATE warehouse SET available = available - 100' -f "$EXAMPLES/sql/cancel.sql"`)
 	offers(quota)
+}
+
+// tryLatePayments follows the unpaid rush, which has cancelled every order. Buyer 501 has two.
+func (r *reader) tryLatePayments() {
+	r.enter(`psql -q -v ON_ERROR_STOP=1 "$ADMIN_URL" -f "$EXAMPLES/sql/accept_late_payment.sql"`)
+
+	for _, c := range []struct {
+		name, before, order string
+		accepted            bool
+	}{
+		{"a free unit", `SELECT`, `min(id) FROM orders WHERE user_id = 501`, true},
+		{"a repeat", `SELECT`, `min(id) FROM orders WHERE user_id = 501`, true},
+		{"a second order", `SELECT`, `max(id) FROM orders WHERE user_id = 501`, false},
+		{"a full sale", `UPDATE sale_items SET quota = sold`, `id FROM orders WHERE user_id = 600`, false},
+		{"no goods", `UPDATE warehouse SET available = 0`, `id FROM orders WHERE user_id = 600`, false},
+	} {
+		tx := must(r.db.Begin(r.t.Context()))
+		saletest.Exec(r.t, tx, c.before)
+		accepted := saletest.Column[bool](r.t, tx, `SELECT accept_late_payment((SELECT `+c.order+`))`)[0]
+		counted := saletest.Column[bool](r.t, tx, `SELECT sum(sold) = 1 AND (SELECT count(*) FROM orders WHERE status = 'paid') = 1 FROM sale_items`)[0]
+
+		if accepted != c.accepted || !counted {
+			r.t.Errorf("%s: accepted is %v, want %v; one order is paid and counted: %v", c.name, accepted, c.accepted, counted)
+		}
+
+		end := tx.Rollback
+		if accepted {
+			end = tx.Commit
+		}
+		must(0, end(r.t.Context()))
+	}
 }
 
 // reader types the guide into one shell, whose background jobs last until the test ends.
