@@ -1518,6 +1518,9 @@ account.longest:
 account.timed:
   en: Orders that could be timed
   zh: 可计时的订单数
+account.untimed:
+  en: '{n} of {orders} orders could not be timed, and may have waited longer. Redis forgets when a reservation was made if it loses it, or if the unit is put back after a cancellation.'
+  zh: '{orders} 个订单中有 {n} 个无法计时，其等待可能更久。预占丢失或订单取消后库存退回时，Redis 不再保留预占时间。'
 account.resent:
   en: Active orders after a message was sent again
   zh: 补发消息后生成的有效订单

@@ -35,6 +35,8 @@ type group struct {
 	figures       func(salereport.Figures) []figure
 }
 
+const waitsHeading = "account.waits"
+
 var groups = []group{
 	{"account.units", "account.unit_units", func(f salereport.Figures) []figure {
 		u := f.Units
@@ -69,7 +71,7 @@ var groups = []group{
 			{label: "account.turned_away", value: b.TurnedAway, style: sumRow, extra: true},
 		}
 	}},
-	{"account.waits", "account.unit_time", func(f salereport.Figures) []figure {
+	{waitsHeading, "account.unit_time", func(f salereport.Figures) []figure {
 		w := f.Waits
 		return []figure{
 			{label: "account.median", value: w.MedianMS, ms: true},

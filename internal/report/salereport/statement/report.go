@@ -178,7 +178,24 @@ func (s *Statement) addTotal(g group, total salereport.Figures) {
 			section.Rows = append(section.Rows, Row{Style: partRow, Cells: []string{s.word("account.other_reasons"), s.number(others)}})
 		}
 	}
+
+	if g.heading == waitsHeading {
+		section.Notes = s.untimedNotes(total)
+	}
+
 	s.Sections = append(s.Sections, section)
+}
+
+// untimedNotes keeps the longest wait that is known from passing for the longest of all.
+func (s *Statement) untimedNotes(total salereport.Figures) []string {
+	orders := figures.Sum(total.Buyers.Ordered, total.Buyers.Cancelled)
+
+	untimed := orders.Minus(total.Waits.Orders)
+	if untimed == figures.Unknown || untimed <= 0 {
+		return nil
+	}
+
+	return []string{s.say(texts.Say("account.untimed", "n", s.number(untimed), "orders", s.number(orders)))}
 }
 
 func (s *Statement) addBySKU(g group, a *salereport.Report) {

@@ -251,3 +251,21 @@ func TestValuesStayText(t *testing.T) {
 		}
 	}
 }
+
+func TestTheWaitsSayHowManyOrdersTheyLeaveOut(t *testing.T) {
+	a := example("x")
+	a.Total.Buyers.Ordered = 4
+	a.Total.Buyers.Cancelled = 2
+
+	for _, format := range []string{"table", "markdown", "html"} {
+		a.Total.Waits.Orders = 4
+		if got := write(t, statement.Of(a, texts.English, time.UTC), format); !strings.Contains(got, "2 of 6 orders could not be timed") {
+			t.Errorf("%s does not name the orders that it leaves out:\n%s", format, got)
+		}
+
+		a.Total.Waits.Orders = 6
+		if got := write(t, statement.Of(a, texts.English, time.UTC), format); strings.Contains(got, "could not be timed") {
+			t.Errorf("%s leaves out no order, but says so:\n%s", format, got)
+		}
+	}
+}
