@@ -28,7 +28,7 @@ func TestReportSale(t *testing.T) {
 	s.inRedis(append([]any{"del"}, anys(s.redis.Keys(t.Context(), "seckill:{"+s.scope.Tag()+"}:*").Val())...)...)
 	s.sql(`UPDATE seckill.scope SET starts_at = now() - interval '9 days', ends_at = now() - interval '8 days', retention_until = now() - interval '1 day'`)
 	s.run(exitDone, "purge --yes --reason tidy")
-	s.run(exitDone, "report sale $SKU", `Of 3 buyers who were told "queued", 1 got no order`, "is accounted for", "consistent", "the report stored at")
+	s.run(exitDone, "report sale $SKU", `Of 3 purchases that were answered "queued", 1 got no order`, "is accounted for", "consistent", "the report stored at")
 	s.run(exitDone, "report sale $ACTIVITY --released --output csv", ",rob,rob,Refused by the shop,risk_control,")
 	s.run(exitDone, "show user rob", "The shop refused the order at 2", "risk_control")
 	s.run(exitDone, "show user ann --lang zh-Hans", "订单 o-ann 于 2")

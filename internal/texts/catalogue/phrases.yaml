@@ -1293,7 +1293,7 @@ account.lead_sold:
   en: '{sold} of {units} units are sold.'
   zh: 可售 {units} 件，已售 {sold} 件。
 account.lead_buyers:
-  en: Of {queued} buyers who were told "queued", {nothing} got no order.
+  en: Of {queued} purchases that were answered "queued", {nothing} got no order.
   zh: '{queued} 人次收到“排队中”，其中 {nothing} 人次未成单。'
 account.lead_waiting:
   en: '{n} are still waiting.'
@@ -1426,7 +1426,7 @@ account.unit_units:
   en: Units
   zh: 件
 account.unit_buyers:
-  en: Buyers
+  en: Purchases
   zh: 人次
 account.unit_time:
   en: Value
