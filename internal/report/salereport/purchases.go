@@ -44,6 +44,8 @@ type Purchase struct { //nolint:recvcheck // templates call its methods on value
 	ReservedAt time.Time
 	DecidedAt  time.Time // of the order, the refusal or the release
 	ReturnedAt time.Time // of a cancelled order's unit
+
+	HasOrderTime bool // its hash has the order's time instead of its own
 }
 
 // GotNothing reports whether the purchase has ended without an order.
@@ -74,6 +76,7 @@ func (p *Purchase) takeOrder(o reservation.Order, stamps pgstore.OrderStamps) {
 	var clock figures.OrderClock
 	now := time.Now()
 	if restoredOrMissing(p.ReservedAt, stamps.CreatedAt) {
+		p.HasOrderTime = !p.ReservedAt.IsZero()
 		p.ReservedAt = time.Time{}
 	}
 	clock.Check(stamps, p.ReservedAt, cmp.Or(p.ReservedAt, now), now)
@@ -145,6 +148,9 @@ func (p Purchase) Story(zone *time.Location) texts.Text {
 	}
 	if p.Outcome == Cancelled && !p.HoldsUnit && !p.ReturnedAt.IsZero() {
 		ended = texts.Sentences(ended, texts.Say("story.returned", "at", when(p.ReturnedAt, zone)))
+	}
+	if p.HasOrderTime {
+		ended = texts.Sentences(ended, texts.Say("story.order_time"))
 	}
 	return texts.Sentences(began, ended)
 }

@@ -30,3 +30,23 @@ func TestAStoryTellsOfAnOrderThatIsGone(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoryExplainsTheTimeOfARestoredReservation(t *testing.T) {
+	created := time.Now().Add(-time.Minute)
+	record := reservation.Record{Orders: []reservation.Order{{OrderID: "5", Active: true, StatusKnown: true, CreatedAt: created}}}
+
+	for name, c := range map[string]struct {
+		member             reservation.Member
+		unknown, explained bool
+	}{
+		"restored": {reservation.Member{Reservation: reservation.Reservation{ReservedAtMS: created.UnixMilli()}}, true, true},
+		"original": {reservation.Member{Reservation: reservation.Reservation{ReservedAtMS: created.UnixMilli() - 40}}, false, false},
+		"returned": {reservation.Member{Missing: true}, true, false},
+	} {
+		story := salereport.PurchaseOf(c.member, record).Story(time.UTC).EN
+
+		if strings.Contains(story, `"queued" at an unknown time`) != c.unknown || strings.Contains(story, "shows the order's time") != c.explained {
+			t.Errorf("%s: %q", name, story)
+		}
+	}
+}

@@ -2012,6 +2012,9 @@ story.cancelled:
 story.returned:
   en: Its unit went back on sale {at}.
   zh: 其库存{at}退回重新售卖。
+story.order_time:
+  en: The reservation in Redis shows the order's time, as it does after a late payment or a loss of data.
+  zh: Redis 中的预占显示的是订单的时间，延迟支付或数据丢失后恢复的预占即是如此。
 story.paid_late:
   en: It was cancelled, and paid late after its unit had gone back on sale.
   zh: 该订单曾被取消，在其库存退回重新售卖之后才延迟支付。
