@@ -46,7 +46,8 @@ func (e tooFewFreeError) Error() string {
 	}
 
 	return fmt.Sprintf("%v: your table has %d free, which is %d too few for this addition and the sale's unsold units: "+
-		"if more goods have arrived, enter them in your stock table first; as the table stands, %s", transfer.ErrSupplyRefused, e.free, e.requested-e.fitting, fits)
+		"first raise the sale's quota, if your stock view reads one, and enter any goods that have arrived; as the table stands, %s",
+		transfer.ErrSupplyRefused, e.free, e.requested-e.fitting, fits)
 }
 
 func (tooFewFreeError) Unwrap() error { return pgstore.ErrTotalNotRaised }

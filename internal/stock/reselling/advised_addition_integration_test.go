@@ -31,7 +31,7 @@ func TestTheCurrentRoundsRestockCoversNoAddition(t *testing.T) {
 			}
 
 			s.must(add(1))
-			if err := add(2); !errors.Is(err, pgstore.ErrTotalNotRaised) {
+			if err := add(2); !errors.Is(err, pgstore.ErrTotalNotRaised) || !strings.Contains(err.Error(), "raise the sale's quota") {
 				t.Errorf("adding 2 units: %v", err)
 			}
 		})
