@@ -53,11 +53,7 @@ func (f *facts) runningActivities(ctx context.Context, statuses map[reservation.
 		return nil
 	}
 
-	// After an error, the figures are those of Redis alone, and have no time of a count.
-	ctx, cancel := context.WithTimeout(ctx, estimateLimit)
-	defer cancel()
-	from.Orders, _ = figures.LastReconciled(ctx, f.Postgres, from.Scopes)
-	table, _ := figures.Read(ctx, f.Postgres, from)
+	table := f.estimate(ctx, from)
 
 	for i, size := range sizes {
 		all[i].addUp(table, from.Scopes[:size], from.Snapshots)
@@ -70,6 +66,18 @@ func (f *facts) runningActivities(ctx context.Context, statuses map[reservation.
 	})
 
 	return all
+}
+
+// estimate adds the last reconciliation's orders to the buckets. After an error, the figures are those of Redis alone,
+// and have no time of a count.
+func (f *facts) estimate(ctx context.Context, from figures.Sources) figures.Table {
+	ctx, cancel := context.WithTimeout(ctx, estimateLimit)
+	defer cancel()
+
+	from.Orders, _ = figures.LastReconciled(ctx, f.Postgres, from.Scopes)
+	table, _ := figures.Read(ctx, f.Postgres, from)
+
+	return table
 }
 
 func (a *RunningActivity) addUp(table figures.Table, scopes []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) {

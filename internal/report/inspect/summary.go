@@ -353,6 +353,8 @@ type facts struct {
 	withheldErr    error
 	unanswered     []pgstore.ActivityCount // released buyers; only `status` reads them
 
+	resellable map[reservation.VersionID]int64 // see [facts.readResellable]; only `status` reads them
+
 	upcoming     []readiness.Report // the earliest first, and without the services
 	nextSale     *readiness.Report
 	firstUnready *readiness.Report

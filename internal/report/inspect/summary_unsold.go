@@ -2,9 +2,11 @@ package inspect
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/lua"
@@ -23,12 +25,50 @@ type unsoldSale struct {
 	endedAt time.Time
 }
 
+// readResellable estimates the units that cancelled orders hold in the sales that have recently ended. Reselling stops
+// at the end, and puts them back on sale if the sale is extended.
+func (f *facts) readResellable(ctx context.Context) {
+	if !f.Config.Returns.Enabled || f.commitsHang() {
+		return
+	}
+
+	ended := map[string]bool{}
+
+	for _, buckets := range f.recentlyEndedActivities() {
+		for _, b := range buckets {
+			ended[b.Scope.ActivityID] = true
+		}
+	}
+
+	if len(ended) == 0 {
+		return
+	}
+
+	var from figures.Sources
+
+	for i, s := range f.Scopes {
+		if ended[s.Scope.ActivityID] {
+			from.Scopes = append(from.Scopes, s)
+			from.Snapshots = append(from.Snapshots, f.Snapshots[i])
+		}
+	}
+
+	table := f.estimate(ctx, from)
+	f.resellable = map[reservation.VersionID]int64{}
+
+	for _, s := range from.Scopes {
+		if held := table.Version(s.Scope.VersionID()).Units.HeldByCancelled; held > 0 {
+			f.resellable[s.Scope.VersionID()] = int64(held)
+		}
+	}
+}
+
 // unsoldNotices reports the units that came back to sales which have ended, one notice per activity. Healthy
 // campaigns end like this too, so a notice changes no level and notifies nobody.
 func (f *facts) unsoldNotices() (notices []texts.Text) {
 	var hidden int64
 	for _, buckets := range f.recentlyEndedActivities() {
-		sales := slices.DeleteFunc(unsoldSales(buckets), func(s unsoldSale) bool { return !f.covers(s.id) })
+		sales := slices.DeleteFunc(f.unsoldSales(buckets), func(s unsoldSale) bool { return !f.covers(s.id) })
 		switch {
 		case len(sales) == 0:
 		case len(notices) < maxUnsoldNotices:
@@ -72,7 +112,7 @@ func recentlyEnded(b stores.LiveBucket) bool {
 // unsoldSales finds the sales that took at least as many reservations as they have units. Unlike a sample, these counters
 // cannot miss one that sold out in seconds, but with reselling it need not have sold out.
 // Paused buckets do not count: extending them sells nothing.
-func unsoldSales(buckets []stores.LiveBucket) (sales []unsoldSale) {
+func (f *facts) unsoldSales(buckets []stores.LiveBucket) (sales []unsoldSale) {
 	neverReserved := map[reservation.VersionID]int64{}
 	for _, b := range buckets { // the buckets of a sale are adjacent
 		if !recentlyEnded(b) || b.Redis.Err != nil || !b.Redis.Configured() || b.Redis.State != lua.StateActive {
@@ -80,7 +120,7 @@ func unsoldSales(buckets []stores.LiveBucket) (sales []unsoldSale) {
 		}
 		id := b.Scope.VersionID()
 		if len(sales) == 0 || sales[len(sales)-1].id != id {
-			sales = append(sales, unsoldSale{id: id, endedAt: b.EndsAt})
+			sales = append(sales, unsoldSale{id: id, units: f.resellable[id], endedAt: b.EndsAt})
 		}
 		sales[len(sales)-1].units += b.Redis.Available
 		neverReserved[id] += b.Redis.Initial - b.Redis.Purchases()

@@ -1581,9 +1581,9 @@ cancelled_order_holds_stock:
     zh: 这件库存目前无法售卖。
   steps:
     - en: >-
-        If `returns.enabled` is on, the daemon puts the unit back on sale. `reconciler status` shows what it is waiting
-        for.
-      zh: 开启 `returns.enabled` 后，守护进程会将其退回可售；用 `reconciler status` 查看它在等什么。
+        If `returns.enabled` is on, the daemon puts the unit back on sale until the sale ends. `reconciler status` shows
+        what it is waiting for.
+      zh: 开启 `returns.enabled` 后，守护进程会在秒杀结束前将其退回可售；用 `reconciler status` 查看它在等什么。
     - en: 'Otherwise, resell these units under a new version: `reconciler scope roll --activity {activity}`.'
       zh: 未开启时，可切到新版本继续售卖这些库存：`reconciler scope roll --activity {activity}`。
     - en: If the version has already been rolled, `reconciler status` shows the command to resell them.
