@@ -175,16 +175,35 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 	if p.repair(ctx); !p.tried {
 		return r.recheck(ctx, o, found, found.queries), nil
 	}
-	if cancelled(ctx) {
-		return p.cutOff(), nil
+	return r.verifyRepairs(ctx, checks, o, p)
+}
+
+// verifyRepairs compares again, and reports that state. After a Redis failover, the messages of lost reservations go on
+// becoming orders during a run. It restores those too, or its report would notify an operator of work that nobody has tried.
+func (r *Reconciler) verifyRepairs(ctx context.Context, checks []Check, o Options, p *repairer) (*Report, error) {
+	o.Checkpoint = nil
+	o.Resume = nil
+
+	for !cancelled(ctx) {
+		o.also = p.members.scopes
+		began := time.Now()
+
+		after, err := r.compare(ctx, checks, o)
+		if err != nil {
+			return nil, err
+		}
+
+		deadline, _ := ctx.Deadline()
+		hasTime := o.limited(ctx) && time.Until(deadline) > 2*time.Since(began) // for the restores and another comparison
+
+		if !hasTime || !p.restoreNew(ctx, after) {
+			after.report = p.merge(after.report)
+
+			return r.recheck(ctx, o, after, p.queries), nil
+		}
 	}
-	o.Checkpoint, o.Resume, o.also = nil, nil, found.members.scopes
-	after, err := r.compare(ctx, checks, o)
-	if err != nil {
-		return nil, err
-	}
-	after.report = p.merge(after.report)
-	return r.recheck(ctx, o, after, found.queries), nil
+
+	return p.cutOff(), nil
 }
 
 // possible drops the checks whose sources are not set.

@@ -29,7 +29,7 @@ type RepairOptions struct {
 	// Follower repairs offers_too_many. nil leaves that to an operator.
 	Follower Follower
 	// UnlimitedRestores exempts from Max the repairs that restore what Redis has lost. While they wait, Redis sells
-	// what it must not.
+	// what it must not. A quick run with a deadline then also restores, unasked, what it finds only after its repairs.
 	UnlimitedRestores bool
 }
 
@@ -83,6 +83,11 @@ func (p *repairer) repair(ctx context.Context) {
 	if n == 0 || p.options.Approve == nil || !p.options.Approve(n) {
 		return
 	}
+	p.execute(ctx, planned)
+}
+
+// execute carries out the repairs of each [taskkind.Turn], under the locks of their activities.
+func (p *repairer) execute(ctx context.Context, planned [][]*item) {
 	planned, unlock := p.lock(ctx, planned)
 	defer unlock()
 	for i, step := range planned {

@@ -5,8 +5,52 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/reservation"
 )
+
+// restoreNew restores the lost reservations that only the comparison after the repairs has found, and reports whether
+// there were any. A late payment is left to the daemon's job.
+func (p *repairer) restoreNew(ctx context.Context, after reconciliation) bool {
+	if !p.options.UnlimitedRestores || cancelled(ctx) {
+		return false
+	}
+
+	// Whether a bucket still counts an order's unit follows from all its findings, so these must be the new ones.
+	again := *p
+	again.report = after.report
+	again.members = after.members
+	again.queries = after.queries
+	again.stillCounted = map[reservation.Ref]bool{}
+
+	var items []*item
+	for i, f := range after.report.Findings {
+		_, noted := p.queries[keyOf(f)]
+		query, known := after.queries[keyOf(f)]
+		isNew := known && !noted && !after.paidLate[query.Ref]
+
+		if isNew && f.Check == CheckLostReservation && f.Repair.Kind == RepairAutomatic && !again.incomplete(f) {
+			after.report.Findings[i].Repair.State = RepairStatePlanned
+			items = append(items, &item{finding: &after.report.Findings[i], query: query})
+		}
+	}
+	if len(items) == 0 {
+		return false
+	}
+
+	planned := make([][]*item, taskkind.Turns)
+	planned[taskkind.RestoreTurn] = slices.Clone(items)
+	again.execute(ctx, planned)
+
+	p.members = after.members
+	p.gaps = again.gaps
+	for _, it := range items {
+		p.report.Findings = append(p.report.Findings, *it.finding)
+		p.queries[keyOf(*it.finding)] = it.query
+	}
+
+	return true
+}
 
 // restorePage restores lost reservations. It attempts, and so audits, only those that can succeed now: a halt or a
 // deficit can last for days, and every run finds the same orders again.

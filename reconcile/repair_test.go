@@ -133,6 +133,32 @@ func TestRestoresCanBeExemptFromTheLimit(t *testing.T) {
 	wantStates(t, s.run(o), reconcile.VerdictDrift, map[string]int{"lost_reservation done": 6, "status_behind done": 2, "status_behind none": 3})
 }
 
+func TestAReservationThatIsLostDuringTheRepairsIsRestoredToo(t *testing.T) {
+	s := one(t, 1)
+	all := settled(t, s)
+	s.lose(all[0], true)
+
+	o := s.repairing(0)
+	o.Deep = false
+	o.Repair.UnlimitedRestores = true
+	o.Repair.Approve = func(int) bool {
+		s.lose(all[1], true)
+		s.lose(all[2], false) // it keeps its unit, and must not get a second one
+		return true
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+
+	report, err := s.reconciler().Run(ctx, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	wantStates(t, report, reconcile.VerdictConsistent, map[string]int{"lost_reservation done": 3})
+	clean(t, s, "afterwards")
+}
+
 // slow is a PostgreSQL whose reads of claims advance a fake clock.
 type slow struct {
 	reconcile.Claims
