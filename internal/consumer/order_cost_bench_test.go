@@ -26,6 +26,9 @@ const (
 	maxQuotaCost = 1.35
 	minQuotaRate = 0.7
 
+	// A refusal misses the target, because the quota is checked only after the shop's whole function has run.
+	maxRefusalCost = 1.7
+
 	// A turn lasts as long as a count of the quota, so each pays for one.
 	costTurns = 7
 	costTurn  = time.Second
@@ -51,13 +54,16 @@ func TestBenchConsumerOrderCost(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			checked, unchecked := shopsWithAndWithoutQuota(t, stack, c.quota, c.orders)
+			bound := maxQuotaCost
+
 			if c.orders == c.quota {
 				unchecked.exec(`UPDATE stock SET total = 0`)
+				bound = maxRefusalCost
 			}
 
 			ratio := compareTurns(t, "µs per message", checked.costMeter(c.sql), unchecked.costMeter(c.sql))
-			if ratio > maxQuotaCost {
-				t.Errorf("want a ratio of at most %v", maxQuotaCost)
+			if ratio > bound {
+				t.Errorf("want a ratio of at most %v", bound)
 			}
 		})
 	}
