@@ -344,20 +344,22 @@ func (r *run) suspected(ctx context.Context) map[reservation.Scope]bool {
 		aboutShop := key.check == CheckOffersTooMany // no member explains it
 		drift[key.scope] = drift[key.scope] || st.settled() && !aboutShop
 	}
-	for s, reading := range r.latest { // an order of unknown status stops the returns, so an operator must hear of it
-		drift[s] = drift[s] || r.options.Returns && reading.Unknown > 0 && !reading.Closed() && time.Now().Before(reading.Version.EndsAt)
+	for s, reading := range r.latest {
+		open := !reading.Closed() && time.Now().Before(reading.Version.EndsAt)
+		drift[s] = drift[s] || (open && r.suspectedWhileOpen(s, reading.Unknown > 0))
 	}
 	for _, s := range r.options.Recheck {
 		if reading := r.latest[s]; reading != nil && reading.Stock != nil && reading.Stock.Reserved+reading.Stock.ReleasedTotal <= mostRechecked {
 			drift[s] = true
 		}
 	}
-	for s, reading := range r.latest {
-		if r.options.FailedOver != nil && r.options.FailedOver(s) && !reading.Closed() && time.Now().Before(reading.Version.EndsAt) {
-			drift[s] = true
-		}
-	}
 	return drift
+}
+
+// suspectedWhileOpen is true after a failover, whose errors can cancel out in a count. An order of unknown status stops
+// the returns, so an operator must hear of that too.
+func (r *run) suspectedWhileOpen(s reservation.Scope, unknownStatus bool) bool {
+	return (r.options.Returns && unknownStatus) || (r.options.FailedOver != nil && r.options.FailedOver(s))
 }
 
 // contradiction is a possible finding, as one round saw it.

@@ -58,7 +58,7 @@ id. That id and the order number must be stored, not computed. Only you can read
 
 The trigger reads only plain columns of its own table. For a JSON or numeric reservation id, or
 an order number in another table, the plan adds a column and fills it for new orders. Apply
-that outside a sale: prepared SELECT * statements fail until they are prepared again.
+that outside a sale: prepared statements that select all columns fail until prepared again.
 
 --stock reads up to 1,000 rows; the table may be empty. It asks about NULL counts, sold above
 total, a negative free, several rows for a SKU, and row-level security. Nothing is written if

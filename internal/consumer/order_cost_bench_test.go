@@ -90,6 +90,8 @@ func TestBenchConsumerOrdersSideBySide(t *testing.T) {
 
 // compareTurns returns the median ratio of two meters. They take turns, so that both meet the same noise.
 func compareTurns(t *testing.T, unit string, checked, unchecked func() float64) float64 {
+	t.Helper()
+
 	var with, without, ratios []float64
 
 	for turn := range costTurns {
@@ -104,6 +106,8 @@ func compareTurns(t *testing.T, unit string, checked, unchecked func() float64) 
 }
 
 func shopsWithAndWithoutQuota(t *testing.T, stack *devstack.Stack, quota, orders int) (checked, unchecked *shop) {
+	t.Helper()
+
 	checked = openShop(t, stack)
 	unchecked = openShop(t, stack)
 

@@ -26,21 +26,11 @@ func (d *Daemon) Run(ctx context.Context) error {
 	stopping := context.AfterFunc(ctx, func() { d.supervisor.Stopping(StopLimit(d.cfg)) })
 	defer stopping()
 	if d.cfg.Admin.Listen != "" {
-		server, err := d.adminServer(state)
+		stopAdmin, err := d.startAdminServer(ctx, state)
 		if err != nil {
 			return err
 		}
-		if err := server.Start(ctx); err != nil {
-			return err
-		}
-		d.log.Info("listening", "address", server.Addr())
-		defer func() {
-			stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), adminStopLimit)
-			defer cancel()
-			if err := server.Stop(stop); err != nil {
-				d.log.Warn("admin server did not stop cleanly", "error", err)
-			}
-		}()
+		defer stopAdmin()
 	}
 	stopNotifier := d.startNotifier(ctx)
 	defer stopNotifier()
@@ -83,6 +73,27 @@ func (d *Daemon) Run(ctx context.Context) error {
 	}
 	d.log.Info("stopped")
 	return nil
+}
+
+func (d *Daemon) startAdminServer(ctx context.Context, state *leaseState) (stop func(), _ error) {
+	server, err := d.adminServer(state)
+	if err != nil {
+		return nil, err
+	}
+
+	if err := server.Start(ctx); err != nil {
+		return nil, err
+	}
+	d.log.Info("listening", "address", server.Addr())
+
+	return func() {
+		stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), adminStopLimit)
+		defer cancel()
+
+		if err := server.Stop(stopping); err != nil {
+			d.log.Warn("admin server did not stop cleanly", "error", err)
+		}
+	}, nil
 }
 
 const (

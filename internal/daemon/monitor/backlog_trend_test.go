@@ -26,7 +26,7 @@ func TestABacklogGrowsUnlessItFallsOverFiveMinutes(t *testing.T) {
 		var trend backlogTrend
 
 		began := time.Now()
-		got := ""
+		var got []byte
 
 		for minute, n := range c.undecided {
 			if n < 0 {
@@ -37,13 +37,13 @@ func TestABacklogGrowsUnlessItFallsOverFiveMinutes(t *testing.T) {
 
 			backlog := trend.observe(earlyrecovery.Seen{Complete: n == 0, Behind: n > 0}, began.Add(time.Duration(minute)*time.Minute))
 			if backlog != nil && backlog.Growing {
-				got += "G"
+				got = append(got, 'G')
 			} else {
-				got += "."
+				got = append(got, '.')
 			}
 		}
 
-		if got != c.want {
+		if string(got) != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}
 	}

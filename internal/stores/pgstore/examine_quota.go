@@ -37,7 +37,8 @@ func (s *Store) ExamineQuota(ctx context.Context) (c QuotaCoverage, err error) {
 		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved')),
 		       p.proowner::regrole::text,
 		       has_any_column_privilege(p.proowner, to_regclass('seckill.order_evidence'), 'SELECT') IS NOT TRUE
-		       OR EXISTS (SELECT FROM (SELECT * FROM `+versionsWithOrdersToCome+` AS v WHERE NOT imported AND NOT unknown ORDER BY starts_at DESC LIMIT 1) AS v
+		       OR EXISTS (SELECT FROM (SELECT activity_id, sku_id, activity_version FROM `+versionsWithOrdersToCome+` AS v
+		                               WHERE NOT imported AND NOT unknown ORDER BY starts_at DESC LIMIT 1) AS v
 		                  WHERE seckill.quota_room(activity_id, sku_id, activity_version) IS NULL)
 		FROM pg_proc AS p WHERE p.oid = 'seckill.quota_room(text, text, bigint)'::regprocedure`,
 		reservation.TaskPostgresChanged).Scan(&c.TriggerEnabled, &c.ServerChanged, &c.Owner, &c.Uncounted)

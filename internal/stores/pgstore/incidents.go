@@ -111,7 +111,8 @@ type Answered struct {
 // listed for each live bucket that it may be of.
 func (s *Store) AnsweredSince(ctx context.Context, since time.Time, limit int) ([]Answered, error) {
 	claims := forBothAnswers(func(outcome string) string {
-		return `SELECT * FROM seckill.reservation_claim WHERE outcome = ` + outcome + ` AND claimed_at >= $1 ORDER BY claimed_at LIMIT $2`
+		return `SELECT reservation_id, activity_id, sku_id, activity_version, bucket_id, claimed_at FROM seckill.reservation_claim
+			WHERE outcome = ` + outcome + ` AND claimed_at >= $1 ORDER BY claimed_at LIMIT $2`
 	})
 
 	return collect(ctx, s, "list the answers since an incident began", func(row pgx.CollectableRow) (a Answered, _ error) {
