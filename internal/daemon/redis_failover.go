@@ -18,7 +18,7 @@ import (
 const FailoverWatch = JobReconcileQuick + "/failover"
 
 const (
-	// Just after a failover, a pool may still lead to the old master, or another run may hold a sale's repair lock.
+	// Just after a failover, a pool may still lead to the old master.
 	reapplyAttempts = 3
 	reapplyPause    = 250 * time.Millisecond
 )

@@ -3,6 +3,7 @@
 package daemon_test
 
 import (
+	"log/slog"
 	"slices"
 	"testing"
 	"time"
@@ -12,6 +13,9 @@ import (
 	"github.com/seckill/reconciler/internal/devstack"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/stock/reconcilerun"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
+	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -143,4 +147,44 @@ func TestTheFinancialRiskIsUnknownUntilTheNodeIsReconciled(t *testing.T) {
 
 	s.steps(d, daemon.JobReconcileDeep)
 	want("after the deep reconciliation", false)
+}
+
+// loseOrderBesideAnotherRepair restarts Redis without an ordered reservation whose loss no count shows. Another run holds the repair lock.
+func (s *sale) loseOrderBesideAnotherRepair(d *daemon.Daemon) (id string, other *pgstore.RunLocks) {
+	s.t.Helper()
+
+	id = s.ordered()
+	s.steps(d, daemon.JobRefence, daemon.FailoverWatch)
+	s.must(s.redis.Del(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.scope, id)).Result())
+	s.restartFromBefore(func() {})
+
+	other, err := pgstore.LockRuns(s.t.Context(), pgstore.RunLockOptions{
+		URL: s.config.Postgres.URL, Names: []string{pgstore.RepairLock(s.scope.ActivityID)}, Holder: "another run", ConnectTimeout: stacktest.Patience,
+	})
+	s.must(nil, err)
+
+	return id, other
+}
+
+func TestTheFirstReconciliationWaitsForAnotherRepair(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}), onlyAfterFailovers)
+	d := s.open()
+	id, other := s.loseOrderBesideAnotherRepair(d)
+
+	runner := reconcilerun.NewRunner(d.Postgres, s.config, "test", slog.New(slog.DiscardHandler))
+	runner.Reconciler = d.Services.Repairer.Reconciler(redisstore.Mender{Mendable: d.Redis}, d.Services.Allocator)
+	runner.Redis = d.Redis
+
+	released := make(chan error, 1)
+	o := reconcilerun.Options(s.config, reservation.Selection{}, false)
+	o.Repair = reconcilerun.RepairOptions(s.config, d.Services.Allocator, "test", 0, func(int) bool {
+		time.AfterFunc(time.Second, func() { released <- other.Release() }) // the run asks for the lock next
+		return true
+	})
+
+	s.must(runner.Run(t.Context(), reconcilerun.Request{Options: o}))
+	s.must(nil, s.is(reservation.StatusOrderCreated, id))
+	s.must(nil, <-released)
 }

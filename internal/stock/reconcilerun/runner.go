@@ -77,7 +77,7 @@ type Request struct {
 	// Wait is how long to wait for another run's locks.
 	Wait time.Duration
 	// LockRepairs takes the locks of repairs at the start. Otherwise they are
-	// taken once something is to be repaired, without a wait.
+	// taken once something is to be repaired, after a short wait.
 	LockRepairs bool
 	// NoStore keeps the run out of PostgreSQL and its archive; no tasks either.
 	NoStore bool
@@ -112,6 +112,9 @@ const (
 	storeLimit = 30 * time.Second
 	// heartbeat is how often a run records that it is alive.
 	heartbeat = 20 * time.Second
+	// repairLockWait is short, because a rebuild or an operator's run may hold a repair lock for hours.
+	repairLockWait  = 5 * time.Second
+	repairLockRetry = 250 * time.Millisecond
 )
 
 // mayRest is false after another run has found drift. That would otherwise be followed by "consistent", from a run that
@@ -137,7 +140,7 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	}
 	if o.Repair != nil && !q.LockRepairs {
 		repair := *o.Repair
-		repair.Lock = r.lockRepairs
+		repair.Lock = r.repairLocker()
 		o.Repair = &repair
 	}
 	evaluation, err := r.evaluate(ctx, q)
@@ -316,12 +319,28 @@ func (r *Runner) lock(ctx context.Context, q Request) (*pgstore.RunLocks, error)
 	return r.take(ctx, slices.Collect(maps.Keys(names)), q.Wait)
 }
 
-func (r *Runner) lockRepairs(ctx context.Context, activityID string) (func(), error) {
-	locks, err := r.take(ctx, []string{pgstore.RepairLock(activityID)}, 0)
-	if err != nil {
-		return nil, err
+// repairLocker returns a run's [reconcile.RepairOptions].Lock. The daemon's runs often meet after a Redis failover, and
+// each holds a lock only while it writes. So a run waits for its turn, up to [repairLockWait] for all activities together.
+func (r *Runner) repairLocker() func(context.Context, string) (func(), error) {
+	var waited time.Duration
+
+	return func(ctx context.Context, activityID string) (func(), error) {
+		for ; ; waited += repairLockRetry {
+			locks, err := r.take(ctx, []string{pgstore.RepairLock(activityID)}, 0)
+			if err == nil {
+				return func() { _ = locks.Release() }, nil
+			}
+			if !errors.Is(err, pgstore.ErrLeaseHeld) || waited >= repairLockWait {
+				return nil, err
+			}
+
+			select {
+			case <-ctx.Done():
+				return nil, err
+			case <-time.After(repairLockRetry):
+			}
+		}
 	}
-	return func() { _ = locks.Release() }, nil
 }
 
 func (r *Runner) take(ctx context.Context, names []string, wait time.Duration) (*pgstore.RunLocks, error) {
