@@ -188,3 +188,20 @@ func TestTheFirstReconciliationWaitsForAnotherRepair(t *testing.T) {
 	s.must(nil, s.is(reservation.StatusOrderCreated, id))
 	s.must(nil, <-released)
 }
+
+func TestWhatTheFirstReconciliationCannotRepairIsComparedAgain(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.PartlyOwn(t, devstack.Options{Redis: true}), onlyAfterFailovers)
+	d := s.open()
+	id, other := s.loseOrderBesideAnotherRepair(d)
+
+	s.steps(d, daemon.JobReconcileQuick)
+	if s.status(id) != "" {
+		t.Fatal("it was restored beside the other run")
+	}
+
+	s.must(nil, other.Release())
+	s.steps(d, daemon.JobReconcileQuick)
+	s.must(nil, s.is(reservation.StatusOrderCreated, id))
+}

@@ -3,6 +3,7 @@ package reconcilerun
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 
 	"github.com/seckill/reconciler/internal/stores/redisstore"
@@ -52,13 +53,14 @@ func (r *Runner) replacedNodes(ctx context.Context, q Request) redisstore.NodeId
 	return replaced
 }
 
-// noteReconciled records the nodes on which the run has compared everything.
+// noteReconciled records the nodes on which the run has compared everything, and has left nothing that the next one would miss.
 func (r *Runner) noteReconciled(ctx context.Context, replaced redisstore.NodeIdentities, out *Outcome) error {
 	reconciled := redisstore.NodeIdentities{}
+	hidden := hiddenLosses(out.Report)
 
 	for name, identity := range replaced {
 		node := redisstore.NodeIdentities{name: identity}
-		complete := true
+		complete := !slices.ContainsFunc(hidden, func(s reconcile.Scope) bool { return r.Redis.OnNodes(ctx, s.Reservation(), node) })
 		lacksTime := false
 
 		for _, gap := range out.Report.Incomplete {
@@ -78,4 +80,23 @@ func (r *Runner) noteReconciled(ctx context.Context, replaced redisstore.NodeIde
 	}
 
 	return r.Store.NoteRedisNodesReconciled(ctx, reconciled)
+}
+
+// hiddenLosses returns the scopes that still lack a reservation although their count agrees, as when the run was not
+// allowed to repair. A run that only counts would call them consistent.
+func hiddenLosses(report *reconcile.Report) []reconcile.Scope {
+	lost := map[reconcile.Scope]bool{}
+
+	for _, f := range harmfulDrift(report) {
+		if f.Check == reconcile.CheckLostReservation {
+			lost[f.Scope] = true
+		}
+	}
+	for _, f := range report.Findings {
+		if f.Check == reconcile.CheckCountDrift && f.Stands() {
+			delete(lost, f.Scope)
+		}
+	}
+
+	return slices.Collect(maps.Keys(lost))
 }
