@@ -54,7 +54,11 @@ func (r *Runner) replacedNodes(ctx context.Context, q Request) redisstore.NodeId
 }
 
 // noteReconciled records the nodes on which the run has compared everything, and has left nothing that the next one would miss.
-func (r *Runner) noteReconciled(ctx context.Context, replaced redisstore.NodeIdentities, out *Outcome) error {
+func (r *Runner) noteReconciled(ctx context.Context, replaced redisstore.NodeIdentities, o reconcile.Options, out *Outcome) {
+	if out.NotStored != nil || o.Resume != nil { // a resumed run may have read some scopes before the failover
+		return
+	}
+
 	reconciled := redisstore.NodeIdentities{}
 	hidden := hiddenLosses(out.Report)
 
@@ -79,7 +83,7 @@ func (r *Runner) noteReconciled(ctx context.Context, replaced redisstore.NodeIde
 		}
 	}
 
-	return r.Store.NoteRedisNodesReconciled(ctx, reconciled)
+	out.NotStored = r.Store.NoteRedisNodesReconciled(ctx, reconciled)
 }
 
 // hiddenLosses returns the scopes that still lack a reservation although their count agrees, as when the run was not

@@ -149,9 +149,7 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	}
 	o.RestEnded, o.Recheck = r.mayRest(ctx, o), append(r.toRecheck(ctx, q, evaluation), r.drift.deepScopes(ctx, r.Store, q)...)
 	replaced := r.replacedNodes(ctx, q)
-	if len(replaced) > 0 {
-		o.FailedOver = func(s reservation.Scope) bool { return r.Redis.OnNodes(ctx, s, replaced) }
-	}
+	o.FailedOver = func(s reservation.Scope) bool { return r.Redis.OnNodes(ctx, s, replaced) }
 	// A run that cannot be stored still compares.
 	var out Outcome
 	if !q.NoStore {
@@ -178,9 +176,7 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 		out.NotStored = errors.Join(out.NotStored, r.archive(report))
 	default:
 		r.save(ctx, q, evaluation, &out)
-		if out.NotStored == nil && o.Resume == nil { // a resumed run may have read some scopes before the failover
-			out.NotStored = r.noteReconciled(ctx, replaced, &out)
-		}
+		r.noteReconciled(ctx, replaced, o, &out)
 	}
 	return out, nil
 }

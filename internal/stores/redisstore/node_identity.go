@@ -126,9 +126,8 @@ func (s *Store) identifyNewNode(ctx context.Context, scope reservation.Scope) (s
 
 // OnNodes reports whether one of the nodes may hold the scope. Behind a proxy, any may.
 func (s *Store) OnNodes(ctx context.Context, scope reservation.Scope, nodes NodeIdentities) bool {
-	address := s.NodeOf(ctx, scope)
 	for node := range nodes {
-		if s.NodeOf(ctx, trialScope(node)) == address {
+		if s.NodeOf(ctx, trialScope(node)) == s.NodeOf(ctx, scope) {
 			return true
 		}
 	}
