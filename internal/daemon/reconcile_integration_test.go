@@ -149,7 +149,10 @@ func TestDaemonOnlyTellsWhereItMayNotRepair(t *testing.T) {
 // end by themselves when a unit comes free.
 func TestDeficitHealsWhenAUnitComesFree(t *testing.T) {
 	t.Parallel()
-	s := newSale(t, stacktest.Shared(t), compares, func(c *config.Config) { c.Fencer.EscalateAfter = 2 * time.Second })
+	s := newSale(t, stacktest.Shared(t), compares, func(c *config.Config) {
+		c.Fencer.EscalateAfter = 2 * time.Second
+		c.Fencer.FirstLook = 0 // or the full sale's second buyer is rejected at once
+	})
 	lost := s.ordered()
 	s.undo(lost)
 	taker := s.reserve(time.Hour) // the unit is sold again

@@ -68,7 +68,9 @@ func TestRefenceAccountsForEveryRelease(t *testing.T) {
 			ids := s.releasedBy(d, 2)
 			s.loseFences()
 			unfenced := c.damage(s, ids[0])
-			next := s.expired("RELEASE_PENDING")
+			s.passes(d, 1)
+
+			next := s.expired("RELEASE_PENDING") // an earlier one would have been fenced again, and need no new fence
 			s.passes(d, 1)
 
 			if damaged, whole := s.claim(ids[0]), s.claim(ids[1]); damaged != c.claim || whole != reservation.OutcomeFenced {
