@@ -145,11 +145,11 @@ func (s *troubledShop) loseAddition() {
 	s.fill["N"] = "3"
 }
 
-// oversell lets Redis lose zoe's reservation and sell all units to others, in a shop whose own total does not stop it.
+// oversell lets Redis lose zoe's reservation and sell all units to others, where neither the shop's total nor the quota stops it.
 func (s *troubledShop) oversell() {
 	s.failOver(s.sale, "zoe")
 	s.sql(`UPDATE shop.stock SET total = 11`)
-	s.sell(buyers(10)...)
+	saletest.BeyondQuota(s.t, s.db, func() { s.sell(buyers(10)...) })
 }
 
 func (s *troubledShop) sellOutAndCancel() {

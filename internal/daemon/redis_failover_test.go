@@ -123,7 +123,9 @@ func (l lostChanges) wantReapplied() {
 		return nil
 	})
 
-	const repairs = `SELECT count(*) FROM seckill.finding WHERE repair_state = 'done' AND check_id IN ('state_regressed', 'times_changed')`
+	// Two runs may find the same loss, and then both reapply it.
+	const repairs = `SELECT count(DISTINCT (check_id, activity_id)) FROM seckill.finding
+		WHERE repair_state = 'done' AND check_id IN ('state_regressed', 'times_changed')`
 	if n := saletest.Value[int](s.t, s.db, repairs); n != 3 {
 		s.t.Errorf("the reports have %d reapplied changes, want the 3 that Redis has lost", n)
 	}
