@@ -35,6 +35,7 @@ func (o Options) WithFigureCheck(report func(differences []string)) Options {
 		shop := figurecheck.Shop{
 			DB: p.stage.owner, ActivityID: a.ActivityID, Opened: map[string]int64{a.SKUID: a.Total}, OnSale: map[string]int64{a.SKUID: state.Available()},
 			Clicks: slices.Concat(p.sale.Apps.Clicks(), p.late.Apps.Clicks()), Refused: int64(own.Buyers.Refused), Forgotten: int64(p.report.Rollback.Reservations),
+			Surplus: map[string]int64{a.SKUID: a.Total},
 		}
 		report(figurecheck.Check(ctx, shop, figurecheck.Product{
 			Page: func(path string) (string, error) { return getPage(ctx, "http://"+p.stage.daemon.addr+path, token) },

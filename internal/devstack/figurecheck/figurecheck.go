@@ -22,6 +22,7 @@ type Shop struct {
 	ActivityID string
 	Opened     map[string]int64 // by SKU: the units that it opened with
 	OnSale     map[string]int64 // by SKU: the units that buyers can still get, or could at the end
+	Surplus    map[string]int64 // by SKU: the goods in the stock table beyond the quota
 	// AddedAgain is, by SKU, the units of a rolled version's cancelled orders that an operator has added to a later one.
 	// Each counts as withdrawn from the old version, and as added.
 	AddedAgain map[string]int64
@@ -107,6 +108,7 @@ func (c *checker) countShop(ctx context.Context) error {
 		FROM (SELECT activity_id, sku_id, sum(total)::bigint AS total FROM shop.stock WHERE activity_id = $1 GROUP BY 1, 2) AS stock
 		LEFT JOIN shop.orders USING (activity_id, sku_id) GROUP BY 1, 2`, c.ActivityID)
 	_, err := pgx.ForEachRow(rows, []any{&sku, &n.total, &n.sold, &n.paid, &n.cancelled}, func() error {
+		n.total -= c.Surplus[sku]
 		n.opened, n.available = c.Opened[sku], c.OnSale[sku]
 		if c.Ended { // a late payment may since have used a unit that was left
 			n.available = min(n.available, n.total-n.sold)
