@@ -326,7 +326,7 @@ CREATE TABLE seckill.quota_count (
     sku_id text COLLATE "C" NOT NULL,
     versions bigint[],
     room bigint NOT NULL DEFAULT 0,
-    valid_until timestamp with time zone NOT NULL DEFAULT '-infinity'::timestamp with time zone,
+    valid_until timestamp with time zone NOT NULL DEFAULT '1970-01-01 00:00:00+00'::timestamp with time zone,
     CONSTRAINT quota_count_pkey PRIMARY KEY (activity_id, sku_id)
 ) WITH (fillfactor=20);
 

@@ -19,7 +19,7 @@ CREATE UNLOGGED TABLE seckill.quota_count (
     sku_id      text COLLATE "C" NOT NULL,
     versions    bigint[],
     room        bigint NOT NULL DEFAULT 0,
-    valid_until timestamptz NOT NULL DEFAULT '-infinity',
+    valid_until timestamptz NOT NULL DEFAULT 'epoch',
     PRIMARY KEY (activity_id, sku_id)
 ) WITH (fillfactor = 20);
 COMMENT ON TABLE seckill.quota_count IS 'Unlogged. The room that a SKU''s last count found, less what has been shared out. Its row lock guards counting and sharing.';
