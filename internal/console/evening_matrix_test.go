@@ -88,7 +88,6 @@ func (e *evening) play(withTask func(path string)) {
 		v.press(v.page(task), "approve", reasons["lost"])
 	})
 
-	e.exec(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE sku_id > '88002' AND substring(user_id FROM '\d+')::int % 16 = 0`)
 	e.at(30*time.Minute, func() {
 		e.operate(func(m *sales.Manager) error {
 			_, err := m.Roll(pgstore.WithCommand(ctx), sales.Roll{ActivityID: eveningActivity, To: 2, Starts: &sales.Instant{At: e.opening.Add(30 * time.Minute)}}, "alice", reasons["roll"])
@@ -108,6 +107,7 @@ func (e *evening) play(withTask func(path string)) {
 	for sku := 3; sku <= 6; sku++ {
 		e.sell(sku, 45, 30*time.Minute+5*time.Second, 29*time.Minute)
 	}
+	e.exec(`SELECT shop.cancel_order(order_id) FROM shop.orders WHERE activity_version = 2 AND sku_id > '88002' AND substring(user_id FROM '\d+')::int % 16 = 0`)
 	e.exec(`SELECT shop.pay_order(order_id) FROM shop.orders WHERE status = 'CREATED' AND created_at < $1`, e.opening.Add(45*time.Minute))
 	e.sample()
 	e.awaitIdleConsumer()
