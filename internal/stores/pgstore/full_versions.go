@@ -13,19 +13,9 @@ import (
 // FullVersions returns those of the versions that have as many active orders as their quota, by an exact count. One
 // whose quota is not enforced now is never full.
 func (s *Store) FullVersions(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
-	activities := make([]string, len(versions))
-	skus := make([]string, len(versions))
-	numbers := make([]int64, len(versions))
-
-	for i, v := range versions {
-		activities[i] = v.ActivityID
-		skus[i] = v.SKUID
-		numbers[i] = v.Version
-	}
-
 	return collect(ctx, s, "compare the orders with the quota", pgx.RowToStructByPos[reservation.VersionID], `
-		SELECT activity, sku, version FROM unnest($1::text[], $2::text[], $3::bigint[]) AS v (activity, sku, version)
-		WHERE seckill.quota_room(activity, sku, version) <= 0`, activities, skus, numbers)
+		SELECT activity_id, sku_id, activity_version FROM `+versionsInOrder+`
+		WHERE seckill.quota_room(activity_id, sku_id, activity_version) <= 0`, versionColumns(versions)...)
 }
 
 // fullnessLasts is for how long a count justifies fences. The wait for a lock may add as much again.
