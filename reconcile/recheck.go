@@ -15,6 +15,17 @@ func (v view) paidLate() bool {
 	return v.evidence.State == reservation.OrderExists && v.evidence.Active && stockcount.UnitWasReturned(v.state)
 }
 
+// mayWait reports whether an order gets some time to receive a unit, before anybody is told that it lacks one. An order that
+// the quota has admitted in a cancelled one's place is no double sale, and will get that one's unit.
+func (c reconciliation) mayWait(ref reservation.Ref) bool {
+	version := ref.Scope.VersionID()
+	hasCancelled := func(row ScopeReport) bool {
+		return row.Reservation().VersionID() == version && row.Postgres != nil && row.Postgres.Cancelled > 0
+	}
+
+	return c.paidLate[ref] || (c.oversaleOf(version) == nil && slices.ContainsFunc(c.report.Scopes, hasCancelled))
+}
+
 // recheck is the last step of a run. Counts and members are read seconds apart, and an order that gets its unit in
 // between leaves a difference that no member explains. noted holds the findings from before the repairs.
 func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation, noted map[findingKey]stockcount.MemberQuery) *Report {
@@ -50,7 +61,7 @@ func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation
 // mayBePaidLate reports whether late payments can explain a closed bucket's count. They make it short, unless archived
 // orders hide that. A surplus is not counted again, because only the members tell it from archived orders.
 func mayBePaidLate(row ScopeReport, late lateOrders) bool {
-	return *row.Deviation < 0 && row.Redis.ReturnedTotal > 0 || *row.Deviation == 0 && late.seen > 0
+	return (*row.Deviation < 0 && row.Redis.ReturnedTotal > 0) || (*row.Deviation <= 0 && late.seen > 0)
 }
 
 // lateOrders counts the late payments of one bucket that are not overdue.
@@ -74,15 +85,16 @@ func (c reconciliation) recheckLatePayments(ctx context.Context, guard Guard, no
 	}
 	onTime := maps.Clone(c.paidLate)
 	served := map[findingKey]bool{}
-	findings, queries := c.lateFindings()
+	findings, queries := c.waitingFindings(func(ref reservation.Ref) bool { return c.paidLate[ref] || (recent[ref] && c.mayWait(ref)) })
 	for i, v := range c.members.read(ctx, queries) {
 		f, ref := findings[i], queries[i].Ref
 		_, beforeRepairs := noted[findingKey{CheckLostReservation, ref.Scope, ref.ID}]
 		switch {
 		case v.err == nil && len(judge(v)) == 0:
 			served[keyOf(*f)] = true
-		case v.paidLate() && (recent[ref] || !beforeRepairs):
+		case (v.err == nil && recent[ref]) || (v.paidLate() && !beforeRepairs):
 			f.markInProgress()
+			onTime[ref] = true
 		default:
 			delete(onTime, ref)
 		}
@@ -97,10 +109,15 @@ func (c reconciliation) recheckLatePayments(ctx context.Context, guard Guard, no
 }
 
 // lateFindings returns the standing findings about late payments, and how to read each again.
-func (c reconciliation) lateFindings() (findings []*Finding, queries []stockcount.MemberQuery) {
+func (c reconciliation) lateFindings() ([]*Finding, []stockcount.MemberQuery) {
+	return c.waitingFindings(func(ref reservation.Ref) bool { return c.paidLate[ref] })
+}
+
+// waitingFindings is [reconciliation.lateFindings] for any orders without a unit.
+func (c reconciliation) waitingFindings(selects func(reservation.Ref) bool) (findings []*Finding, queries []stockcount.MemberQuery) {
 	for i, f := range c.report.Findings {
 		query := c.queries[findingKey{CheckLostReservation, f.Scope.Reservation(), f.Subject}]
-		if c.paidLate[query.Ref] && f.Stands() && !f.inProgress && (f.Check == CheckLostReservation || f.Check == CheckDeficit) {
+		if f.Stands() && !f.inProgress && (f.Check == CheckLostReservation || f.Check == CheckDeficit) && selects(query.Ref) {
 			findings = append(findings, &c.report.Findings[i])
 			queries = append(queries, query)
 		}
@@ -111,7 +128,7 @@ func (c reconciliation) lateFindings() (findings []*Finding, queries []stockcoun
 func (f *Finding) markInProgress() {
 	f.inProgress = true
 	f.Severity = SeverityInfo
-	f.Message += "; a late payment has just begun to wait for the next free unit"
+	f.Message += "; the order has just begun to wait for the next free unit"
 }
 
 // recount counts a bucket again if its members leave a difference unexplained, and reports whether that difference is

@@ -80,7 +80,8 @@ type Options struct {
 	// Checkpoints do not record it.
 	Only func(reservation.Scope) bool
 
-	// AwaitLatePayments reports a late payment that has just begun to wait for a unit with severity info. It needs a Guard.
+	// AwaitLatePayments reports a late payment, or an order in a cancelled one's place, with severity info while it has
+	// just begun to wait for a unit. It needs a Guard.
 	AwaitLatePayments bool
 
 	// Recheck are scopes whose members a quick run compares even without drift, unless they are large.
@@ -170,7 +171,7 @@ func (r *Reconciler) Run(ctx context.Context, o Options) (*Report, error) {
 		keptNumbers: map[reservation.VersionID]bool{}, renumberAll: slices.Contains(o.Checks, CheckOrderRenumbered),
 	}
 	if o.AwaitLatePayments {
-		p.paidLate = found.paidLate
+		p.mayWait = found.mayWait
 	}
 	if p.repair(ctx); !p.tried {
 		return r.recheck(ctx, o, found, found.queries), nil

@@ -56,9 +56,9 @@ type repairer struct {
 	report       *Report
 	deficit      map[reservation.Ref]bool
 	counter      *stockcount.Counter
-	stillCounted map[reservation.Ref]bool // lost orders whose bucket has not lost their units
-	paidLate     map[reservation.Ref]bool // orders whose wait for a unit has only just begun, unless it is recorded already
-	gaps         []Incomplete             // of the audit trail
+	stillCounted map[reservation.Ref]bool   // lost orders whose bucket has not lost their units
+	mayWait      func(reservation.Ref) bool // see [reconciliation.mayWait]; nil: no order may
+	gaps         []Incomplete               // of the audit trail
 	tried        bool
 
 	keptNumbers map[reservation.VersionID]bool            // the guard's answers

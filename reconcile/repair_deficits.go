@@ -22,6 +22,9 @@ func (p *repairer) restoreNew(ctx context.Context, after reconciliation) bool {
 	again.members = after.members
 	again.queries = after.queries
 	again.stillCounted = map[reservation.Ref]bool{}
+	if p.mayWait != nil {
+		again.mayWait = after.mayWait
+	}
 
 	var items []*item
 	for i, f := range after.report.Findings {
@@ -126,9 +129,9 @@ func (p *repairer) noteDeficits(ctx context.Context, refs []reservation.Ref) str
 	if len(refs) == 0 {
 		return again
 	}
-	late := slices.DeleteFunc(slices.Clone(refs), func(ref reservation.Ref) bool { return !p.paidLate[ref] })
-	if len(late) > 0 {
-		if err := p.guard.NoteLatePayments(ctx, late, p.options.Actor); err != nil {
+	patient := slices.DeleteFunc(slices.Clone(refs), func(ref reservation.Ref) bool { return p.mayWait == nil || !p.mayWait(ref) })
+	if len(patient) > 0 {
+		if err := p.guard.NoteLatePayments(ctx, patient, p.options.Actor); err != nil {
 			return again + "; " + err.Error()
 		}
 	}

@@ -69,7 +69,7 @@ func (p *Repairer) Reconciler(mender reconcile.Mender, keeper *allocator.Keeper)
 func Options(c config.Config, in reservation.Selection, deep bool) reconcile.Options {
 	return reconcile.Options{
 		Filter: in, Deep: deep, Settle: c.Reconcile.Settle, Batch: c.Reconcile.Batch, Rate: c.Reconcile.Rate,
-		StuckAfter: c.Transfer.StuckAfter, Returns: c.Returns.Enabled, InProgress: InProgress(c.Policy()), AwaitLatePayments: c.Returns.Enabled,
+		StuckAfter: c.Transfer.StuckAfter, Returns: c.Returns.Enabled, InProgress: InProgress(c.Policy()), AwaitLatePayments: true,
 		FollowsDown: c.FollowsDown(),
 	}
 }

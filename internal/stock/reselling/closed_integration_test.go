@@ -97,10 +97,10 @@ func TestAClosedBucketServesOnlyTheOrdersOfAnOpenOne(t *testing.T) {
 	s.want(s.twice(), "", 0)
 }
 
-func TestALostOrderInAClosedVersionIsDriftAtOnce(t *testing.T) {
+func TestALostOrderBeyondTheQuotaOfAClosedVersionIsDriftAtOnce(t *testing.T) {
 	s := resold(t)
 	s.close(s.scope)
-	s.cancel("bob")
+	s.sql(`UPDATE shop.stock SET total = total + 1`)
 	s.pay("ann")
 	s.do("hdel", reservation.DefaultKeyspace.Request(s.scope, "ann"), "ann") // now nothing shows that its unit was returned
 	s.equal("the verdict", s.routineRepair().Verdict, reconcile.VerdictDrift)

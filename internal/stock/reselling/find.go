@@ -88,11 +88,10 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 	}
 
 	s.shared = skuOf(ids[0]) != skuOf(ids[len(ids)-1])
-	if !s.resells {
-		return versions, nil
-	}
-
-	err = s.readTogether(ctx, versions, func(some []*version) error { return s.findCancelled(ctx, some) })
+	mayReturn := slices.DeleteFunc(slices.Clone(versions), func(v *version) bool {
+		return !s.resells && !slices.Contains(s.awaited, v.VersionID)
+	})
+	err = s.readTogether(ctx, mayReturn, func(some []*version) error { return s.findCancelled(ctx, some) })
 
 	return slices.DeleteFunc(versions, s.timedOut), err
 }

@@ -87,7 +87,7 @@ const watchedAfterEnd = time.Hour
 
 // watchedScopes omits ended and closed sales, except those in which an order waits for a unit or may soon do so.
 func (s *sweep) watchedScopes(ctx context.Context) (_ []pgstore.RegisteredScope, err error) {
-	if s.act && s.resells {
+	if s.act {
 		if s.awaited, err = s.postgres.VersionsWithWaitingOrders(ctx); err != nil {
 			return nil, err
 		}
@@ -97,12 +97,17 @@ func (s *sweep) watchedScopes(ctx context.Context) (_ []pgstore.RegisteredScope,
 		filter.EndsAfter = s.began.Add(-watchedAfterEnd) // most of a shop's scopes ended earlier
 	}
 	registered, err := s.postgres.Registry.Scopes(ctx, filter)
-	if !s.act || !s.resells {
-		return slices.DeleteFunc(registered, s.hasEnded), err
-	}
 	return slices.DeleteFunc(registered, func(r pgstore.RegisteredScope) bool {
-		return s.began.Sub(stoppedAt(r)) > watchedAfterEnd && !slices.Contains(s.awaited, r.Scope.VersionID())
+		return s.isOver(r) && !slices.Contains(s.awaited, r.Scope.VersionID())
 	}), err
+}
+
+// isOver reports whether a scope needs no more passes, unless an order waits in it.
+func (s *sweep) isOver(r pgstore.RegisteredScope) bool {
+	if s.act && s.resells {
+		return s.began.Sub(stoppedAt(r)) > watchedAfterEnd
+	}
+	return s.hasEnded(r)
 }
 
 func (s *sweep) hasEnded(r pgstore.RegisteredScope) bool { return r.EndedBy(s.began) }
@@ -115,9 +120,10 @@ func stoppedAt(r pgstore.RegisteredScope) time.Time {
 	return r.EndsAt
 }
 
-// onlyForOrders reports whether nobody can buy the scope's units any more.
+// onlyForOrders reports whether no buyer can get the units of the scope's cancelled orders. A waiting order still can: the
+// quota counts only active orders, so it may have been admitted in a cancelled one's place.
 func (s *sweep) onlyForOrders(v *version, scope reservation.Scope) bool {
-	return v.ended || s.closed[scope]
+	return !s.resells || v.ended || s.closed[scope]
 }
 
 // neededByOrders separates the spare units that waiting orders can take from the others.

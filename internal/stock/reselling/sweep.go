@@ -20,7 +20,7 @@ type sweep struct {
 	*Reseller
 	policy  config.Returns
 	byHand  bool                     // no later sweep follows, so nothing waits for longer than the grace
-	resells bool                     // false: cancelled orders keep their units
+	resells bool                     // false: cancelled orders give their units only to waiting orders
 	act     bool                     // false: it only reports what it would do
 	only    map[reservation.Ref]bool // nil: all reservations
 	whole   bool                     // it also handles late payments, withheld units and tasks

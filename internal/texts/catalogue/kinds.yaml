@@ -1091,8 +1091,6 @@ deficit:
       zh: 可能已有库存回补，先重试：`reconciler reconcile {bucket} --repair`。
     - en: 'Cancelled orders of an earlier version may have left units. `reconciler status` then shows the command that adds them here.'
       zh: 旧版本中已取消的订单可能留下了库存。`reconciler status` 会给出把这些库存追加到当前版本的命令。
-    - en: If cancelled orders hold units and the sale is still open, `returns.enabled` gives these to the waiting orders first.
-      zh: 如果已取消的订单还占着库存，且秒杀尚未结束，开启 `returns.enabled` 后，这些库存会先分给等待的订单。
     - en: If none becomes available, ask the sale's owner to add stock or cancel the order.
       zh: 一直没有库存的话，请秒杀负责人补货或取消该订单。
     - en: >-
