@@ -222,6 +222,8 @@ func (d *Daemon) storeSaleReports(ctx context.Context) (schedule.Result, error) 
 		return schedule.Result{}, nil
 	}
 	stored, err := d.SaleReports().StoreDue(ctx, saleReportsPatience)
+	err = errors.Join(err, d.comparing.Postgres.Purge.QuotaCounts(ctx))
+
 	result := schedule.Result{"stored": stored}
 	if keep := d.cfg.Purge.SamplesAfter; keep > 0 {
 		deleted, failure := d.comparing.Postgres.Samples.DeleteAccounted(ctx, keep)

@@ -34,3 +34,26 @@ func TestPurgeBySchedule(t *testing.T) {
 		t.Errorf("the job %s is in no list", daemon.JobPurge)
 	}
 }
+
+// A session leaves a row for each SKU that it has sold, so these must go without a scheduled purge.
+func TestTheQuotasIdleCountsAreDeletedByDefault(t *testing.T) {
+	t.Parallel()
+	s := newSale(t, stacktest.Shared(t))
+	s.mustOrder(s.reserve(time.Hour))
+	s.exec(`UPDATE seckill.quota_share SET valid_until = now() - interval '1 day'`)
+
+	shares := func() (n int) {
+		if err := s.db.QueryRow(t.Context(), `SELECT count(*) FROM seckill.quota_share`).Scan(&n); err != nil {
+			t.Fatal(err)
+		}
+
+		return n
+	}
+
+	before := shares()
+	s.open().Once(t.Context())
+
+	if after := shares(); before != 1 || after != 0 {
+		t.Errorf("%d shares before the daemon's run and %d after it, want 1 and 0", before, after)
+	}
+}

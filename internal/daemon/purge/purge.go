@@ -158,9 +158,6 @@ func Apply(ctx context.Context, store *pgstore.Store, redis Clocks, brokers Brok
 		}
 		done = append(done, a)
 	}
-	if err := store.Purge.QuotaCounts(ctx); err != nil {
-		failures = append(failures, err)
-	}
 	warned := slices.ContainsFunc(done, func(a Amount) bool { return a.Warning != "" })
 	// Record what was deleted even if the process is stopping.
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), auditLimit)
