@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -140,6 +141,8 @@ func countResult(c Case, applied []reservation.Applied, tally *Tally) bool {
 	}
 	last := Deciding(applied)
 	switch {
+	case errors.Is(last.Err, ErrHeldMeanwhile):
+		tally.Failed(last.Err)
 	case last.Result == reservation.Failed:
 		tally.Did(DoneFailed, 1)
 		tally.Failed(fmt.Errorf("%s reservation %s of %s: %w", last.Effect.Op, last.Effect.ID, last.Effect.Scope, last.Err))

@@ -110,3 +110,13 @@ func TestASmallFirstBatchDoesNotHideASlowService(t *testing.T) {
 		}
 	}
 }
+
+func TestAHoldInMidPassIsNoFailure(t *testing.T) {
+	tally := walkBatches(t.Context(), nil, func(_ context.Context, _ []reservation.Page, tally *worker.Tally) {
+		tally.Failed(fmt.Errorf("release: %w", worker.ErrHeldMeanwhile))
+	})
+
+	if tally.Err() != nil || tally.Complete {
+		t.Errorf("error %v, complete %v; want an incomplete pass without an error", tally.Err(), tally.Complete)
+	}
+}

@@ -67,6 +67,7 @@ type Tally struct {
 	errs       []error
 	moreErrs   int // beyond maxErrors
 	skipped    *SkippedError
+	metHold    bool
 	batchBegan time.Time
 }
 
@@ -170,6 +171,7 @@ func (t *Tally) add(batch *Tally) {
 		t.Failed(err)
 	}
 	t.moreErrs += batch.moreErrs
+	t.metHold = t.metHold || batch.metHold
 	if batch.skipped != nil {
 		for scope, reason := range batch.skipped.reasons {
 			t.Skipped(scope, reason)
@@ -198,10 +200,15 @@ func (t *Tally) Sorted() []Counted {
 // maxErrors bounds the errors kept: a Redis that refuses writes fails every member.
 const maxErrors = 10
 
-// Failed records an error, unless it is nil. The pass goes on.
+// ErrHeldMeanwhile stops the writes of a batch once an operator holds one of its buckets. The next pass continues with the others.
+var ErrHeldMeanwhile = errors.New("an operator now holds a bucket of the batch")
+
+// Failed records an error, unless it is nil. The pass goes on. A hold is no failure, but leaves the pass incomplete.
 func (t *Tally) Failed(err error) {
 	switch {
 	case err == nil:
+	case errors.Is(err, ErrHeldMeanwhile):
+		t.metHold = true
 	case len(t.errs) < maxErrors:
 		t.errs = append(t.errs, err)
 	default:

@@ -143,7 +143,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 		}
 	}
 	running.finish()
-	tally.Complete = !tally.HasFailed()
+	tally.Complete = !tally.HasFailed() && !tally.metHold
 }
 
 // notHeld drops the held scopes, or all of them if the holds cannot be read.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -95,7 +96,7 @@ func refuseHeld(held map[reservation.Scope]bool, chains [][]reservation.Effect) 
 
 	for _, chain := range chains {
 		if len(chain) > 0 && held[chain[0].Scope] {
-			return fmt.Errorf("an operator now holds %s: the next pass continues with the other buckets", chain[0].Scope)
+			return worker.ErrHeldMeanwhile
 		}
 	}
 

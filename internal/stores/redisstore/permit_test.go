@@ -103,7 +103,8 @@ func TestAHoldStopsABatchThatWaitsForTheLimiter(t *testing.T) {
 			err := reindexMany(work.In(t.Context()), store)
 
 			late := last.Load().Sub(heldAt)
-			if errors.Is(err, lua.ErrNotAllowed) != stops || (late < 200*time.Millisecond) != stops {
+			refused := errors.Is(err, lua.ErrNotAllowed) && errors.Is(err, worker.ErrHeldMeanwhile)
+			if refused != stops || (late < 200*time.Millisecond) != stops {
 				t.Errorf("the last write left %s after a hold of %s: %v", late, bucket, err)
 			}
 		})
