@@ -131,6 +131,23 @@ func TestStatusNamesTheCancelledUnitsOfAReplacedRound(t *testing.T) {
 	})
 }
 
+func TestStatusNamesTheRestockedUnitsOfAReplacedRoundsDeletedOrders(t *testing.T) {
+	t.Parallel()
+
+	s := newOneRowShop(t)
+	s.sql(`UPDATE stock SET total = 1000`)
+	s.sell(6)
+	s.startSecondRound(4)
+
+	s.sql(`DELETE FROM public.sales WHERE rid IN ('buyer1', 'buyer2', 'buyer3')`)
+	s.wantSaid("status", false, "--add")
+
+	s.sql(`UPDATE stock SET sold = sold - 2`)
+	s.wantSaid("status", true, "--version 2 --add 2")
+	s.run(exitDone, "scope supply $SKU --version 2 --add 2 --reason earlier-round-1")
+	s.wantSaid("status", false, "--add")
+}
+
 func TestBesideADaemonStatusCountsNoOrdersOfASecondRound(t *testing.T) {
 	t.Parallel()
 

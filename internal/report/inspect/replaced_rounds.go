@@ -160,7 +160,7 @@ func (k *skuRounds) mayHaveLeftover(stocks map[reservation.VersionID]pgstore.Ver
 	})
 }
 
-// completeRounds tells each round its available units and its operators' stock adjustments.
+// completeRounds tells each round its available units, its operators' stock adjustments and, if it needs them, its claims.
 func completeRounds(ctx context.Context, store *pgstore.Store, skus []skuRounds) error {
 	var buckets []pgstore.RegisteredScope
 	for _, k := range skus {
@@ -178,6 +178,16 @@ func completeRounds(ctx context.Context, store *pgstore.Store, skus []skuRounds)
 			round.Available = k.available[round.Number]
 			round.Added, _ = byOperators(round.Number, stocks[i].Adjustments)
 			round.Advised, _ = byOperators(round.Number, advised(stocks[i].Adjustments))
+
+			if round.Number == k.current.Version || k.rounds.FreedWithoutOrder(*round) == 0 {
+				continue
+			}
+
+			id := k.current
+			id.Version = round.Number
+			if round.Claims, err = store.OrderClaims(ctx, id, k.buckets[0].ClaimsSince()); err != nil {
+				return err
+			}
 		}
 
 		_, withdrawn := byOperators(k.current.Version, stocks[i].Adjustments)

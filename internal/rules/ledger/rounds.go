@@ -9,6 +9,7 @@ type Round struct {
 	Available int64 // in its buckets; 0 if Redis has lost them
 	Added     int64 // by operators
 	Advised   int64 // the part of them that they have added with the reason that the daemon advised
+	Claims    int64 // the orders that it has ever had; needed only if it has [Rounds.FreedWithoutOrder] units
 }
 
 // Rounds is the retained versions of a SKU, oldest first. The last is current, and the others are replaced.
@@ -159,7 +160,7 @@ func (r Rounds) CancelledOffSale() Leftover {
 // restocked are back in the counters of their own rows, and inOldRows are still free there.
 func (r Rounds) cancelledLess(added func(later Round) int64) (cancelled, restocked, inOldRows int64) {
 	for i, replaced := range r.Replaced() {
-		held := replaced.heldByCancelled()
+		held := r.heldByCancelled(replaced)
 
 		if replaced.hasOwnRow(r.Current()) {
 			back := upTo(held, replaced.Quota-replaced.Row.Sold)
@@ -181,10 +182,27 @@ func (r Round) hasOwnRow(current Round) bool {
 
 // heldByCancelled is the units of a replaced round that stay with cancelled orders. Those that went back on sale do not
 // count: of 20 units with 3 active orders, 5 cancelled ones and 15 available, 2 are held.
-func (r Round) heldByCancelled() int64 {
-	held := r.Units() - r.Standing()
-	if !r.Rolled { // otherwise its quota leaves the available units out already
-		held -= r.Available
+// An order that was deleted and restocked counts as cancelled. Unlike one that PostgreSQL has lost, it has left its claim.
+func (r Rounds) heldByCancelled(round Round) int64 {
+	deleted := upTo(round.Claims-round.Standing()-round.Cancelled, r.FreedWithoutOrder(round))
+	return upTo(round.held(), round.Cancelled+deleted)
+}
+
+// FreedWithoutOrder is the units that a replaced round holds, although neither an order nor the counter has them.
+// If 10 of 30 orders are gone, it is 10 beside a counter of 20, and 0 beside one of 30: those orders were archived.
+func (r Rounds) FreedWithoutOrder(round Round) int64 {
+	archived, counted := r.SoldWithoutOrder()
+	if !counted || archived < 0 {
+		return 0
 	}
-	return upTo(held, r.Cancelled)
+	return max(round.held()-round.Cancelled-archived, 0)
+}
+
+// held is the units of a replaced round that are neither available nor sold.
+func (r Round) held() int64 {
+	units := r.Units() - r.Standing()
+	if !r.Rolled { // otherwise its quota leaves the available units out already
+		units -= r.Available
+	}
+	return units
 }

@@ -148,3 +148,29 @@ func TestOnlyCancelledOrdersThatStillHoldAUnitAreAdvised(t *testing.T) {
 	equal(t, "three were returned", numbered(closed, round(10, 0, ledger.FreeRow(500))).CancelledOffSale().Units, int64(2))
 	equal(t, "paid orders are archived", numbered(archived, round(10, 0, ledger.FreeRow(500))).CancelledOffSale().Units, int64(5))
 }
+
+// Of the old round's 30 orders, 10 are gone. The current one has a quota of 70, and no order.
+func TestDeletedOrdersAreAdvisedOnlyIfTheCounterShowsTheirRestock(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		old, next *ledger.Row
+		claims    int64
+		want      ledger.Leftover
+	}{
+		"one row":                {nil, counter(100, 20), 30, ledger.Leftover{Units: 10}},
+		"a row per version":      {counter(30, 20), counter(70, 0), 30, ledger.Leftover{Units: 10, InOldRows: 10}},
+		"four are archived":      {nil, counter(500, 24), 30, ledger.Leftover{Units: 6}},
+		"all are archived":       {nil, counter(500, 30), 30, ledger.Leftover{}},
+		"the row was reset":      {nil, counter(500, 0), 30, ledger.Leftover{}},
+		"there is no counter":    {nil, ledger.FreeRow(500), 30, ledger.Leftover{}},
+		"PostgreSQL lost them":   {nil, counter(100, 20), 20, ledger.Leftover{}},
+		"it lost three of those": {nil, counter(100, 20), 27, ledger.Leftover{Units: 7}},
+	} {
+		old := rolled(30, 0, c.old)
+		old.Active = 20
+		old.Claims = c.claims
+
+		equal(t, name, numbered(old, round(70, 0, c.next)).CancelledOffSale(), c.want)
+	}
+}

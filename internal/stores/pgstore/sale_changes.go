@@ -73,3 +73,13 @@ func (s *Store) HasClaims(ctx context.Context, activityID string, version int64)
 
 	return found, failed("look for the version's claims", err)
 }
+
+// OrderClaims counts the orders that a version has had since a time, including those that the shop has deleted.
+func (s *Store) OrderClaims(ctx context.Context, v reservation.VersionID, since time.Time) (n int64, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT count(*) FROM seckill.reservation_claim
+		WHERE outcome = 'ORDER' AND claimed_at >= $4 AND activity_id = $1 AND sku_id = $2 AND activity_version = $3`,
+		v.ActivityID, v.SKUID, v.Version, since).Scan(&n)
+
+	return n, failed("count the version's claims", err)
+}
