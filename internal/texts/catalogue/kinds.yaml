@@ -847,8 +847,8 @@ sold_mismatch/below:
     - en: 'Check the result: `reconciler reconcile {version} --checks sold_mismatch`.'
       zh: 复核结果：`reconciler reconcile {version} --checks sold_mismatch`。
   wait:
-    en: Redis still enforces the stock limit. Fix this before you roll to a new version.
-    zh: Redis 仍在限量，短时间可以等；但切换版本之前必须修正。
+    en: The quota still holds. But until you fix this, the daemon deducts the orders from `total`, so each shipment that lowers it can take a unit off sale.
+    zh: 配额仍然有效。但修正之前，守护进程会从 `total` 中减去订单数，因此每次发货调低总量都可能让一件库存停售。
 
 sold_mismatch/beyond_total:
   title:
