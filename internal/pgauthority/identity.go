@@ -57,6 +57,11 @@ func (i Identity) differsFrom(before Identity) string {
 	return ""
 }
 
+// Precedes reports whether other is on a later timeline of the same server.
+func (i Identity) Precedes(other Identity) bool {
+	return i.SystemIdentifier == other.SystemIdentifier && i.Timeline != 0 && i.Timeline < other.Timeline
+}
+
 // ChangedSince returns why this is not the server seen earlier, and the identity that shows it.
 // stored is the row of server_identity, or zero.
 func (i Identity) ChangedSince(stored Identity, seen []Identity) (why string, before Identity) {

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -74,8 +75,9 @@ func (s *Store) CompareIdentity(ctx context.Context, server pgauthority.Server, 
 	const action = "check PostgreSQL's identity"
 	s.server.mu.Lock()
 	defer s.server.mu.Unlock()
-	if s.server.identity != nil {
-		seenElsewhere = append(seenElsewhere, *s.server.identity)
+	// Whoever saved a later timeline has reported that failover. A standby or an idle pool must not report it again.
+	if last := s.server.identity; last != nil && !slices.ContainsFunc(seenElsewhere, last.Precedes) {
+		seenElsewhere = append(seenElsewhere, *last)
 	}
 	var check pgauthority.IdentityCheck
 	err := s.write(ctx, action, func(tx pgx.Tx) error {

@@ -354,6 +354,56 @@ func TestStandbyAndPromotion(t *testing.T) {
 	}
 }
 
+// Three processes use one address, which moves to the standby. Only Redis can tell one that another has reported that.
+func TestAFailoverIsReportedOnce(t *testing.T) {
+	stack := stacktest.Own(t, devstack.Options{Postgres: true})
+	super := stack.PostgresURL("postgres", "postgres")
+	if _, err := migrations.Up(t.Context(), super, migrations.Options{WithReference: true}); err != nil {
+		t.Fatal(err)
+	}
+	login := stacktest.LoginURL(t, stack, super, "seckill_daemon")
+
+	standby, err := stack.StartStandby(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	both := "postgres://test_seckill_daemon@" + standby.Addr() + "," + hostOf(t, login) + "/postgres?sslmode=disable&target_session_attrs=primary"
+
+	stores := make([]*pgstore.Store, 3)
+	for i := range stores {
+		stores[i] = open(t, config.Postgres{URL: both})
+		checkIdentity(t, stores[i])
+	}
+
+	if err := stack.PromoteStandby(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for _, store := range stores {
+		store.Pool().Reset()
+	}
+
+	first := checkIdentity(t, stores[0])
+	if first.Changed != "timeline_changed" {
+		t.Fatalf("the first check: %+v", first)
+	}
+	if check := checkIdentity(t, stores[1], first.Identity); check.Changed != "" {
+		t.Errorf("with the new identity in Redis: %+v", check)
+	}
+	if check := checkIdentity(t, stores[2]); check.Changed != "timeline_changed" {
+		t.Errorf("without it: %+v", check)
+	}
+}
+
+func hostOf(t *testing.T, address string) string {
+	t.Helper()
+
+	parsed, err := url.Parse(address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parsed.Host
+}
+
 func TestServerTime(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)
