@@ -68,6 +68,9 @@ type Refencer struct {
 	refenced   int
 }
 
+// DoneLifted counts the postgres_changed tasks whose work a pass has finished.
+const DoneLifted = "lifted"
+
 // Pass resolves an open postgres_changed task once all scopes are done and PostgreSQL has not changed again.
 // Without one, it only compares the unknown quotas. Calls must not overlap.
 func (r *Refencer) Pass(ctx context.Context) (*worker.Tally, error) {
@@ -99,6 +102,7 @@ func (r *Refencer) Pass(ctx context.Context) (*worker.Tally, error) {
 	if err := r.Changed.LiftChanged(ctx, tasks, r.refenced); err != nil {
 		return tally, fmt.Errorf("lift the halt of the changed PostgreSQL: %w", err)
 	}
+	tally.Did(DoneLifted, len(tasks))
 	return tally, nil
 }
 

@@ -64,7 +64,7 @@ func (k *skuReading) shortage(at *scopeReading, o stockcount.Offer) contradictio
 	c := offerContradiction(at, o, lacking)
 	c.cause = CauseShopHasFewer
 	c.message = fmt.Sprintf("Redis offers %d units that the shop lacks: %s", lacking, describeStock(o))
-	if o.Offered() <= o.Free() {
+	if o.Offered() <= o.Free()-o.Lost {
 		c.message = fmt.Sprintf("Redis offers %d units beyond the quota of %d, which has %d active orders", lacking, o.Quota, o.Standing())
 	}
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/seckill/reconciler/fencer"
 	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/stores/mode"
 	"github.com/seckill/reconciler/internal/worker"
@@ -42,5 +43,10 @@ func (d *Daemon) refenceAndPromise(ctx context.Context) (*worker.Tally, error) {
 		return tally, fmt.Errorf("cannot tell whether to fence again: %w", refusal.State.Unread)
 	}
 
-	return tally, d.Postgres.NoteActing(ctx, !observes)
+	err = d.Postgres.NoteActing(ctx, !observes)
+	if tally.Done[fencer.DoneLifted] > 0 { // orders may be lost too, and their goods look free until they are found
+		err = errors.Join(err, d.requestRun(ctx, JobReconcileQuick))
+	}
+
+	return tally, err
 }

@@ -126,6 +126,10 @@ func (k *SKUReading) Offer(v Version, units int64, books transfer.Books) Offer {
 		o.Unread = cmp.Or(o.Unread, o.Buckets[b.ID].Unread)
 	}
 
+	if o.Idle > 0 { // a task outlasts the return of its orders
+		o.Lost = min(v.LostOrders, o.Idle)
+	}
+
 	o.Active = max(o.Active, inBuckets.Active) // the former has those of unregistered buckets too
 	o.Unknown = inBuckets.Unknown              // without those of an unknown version
 	return o

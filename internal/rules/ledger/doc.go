@@ -5,7 +5,7 @@
 // A version has one quota: its total, plus what operators have added, minus what they have withdrawn. The shop's stock is
 // one number: the units that its table has free.
 //
-//	target  = max(0, min(quota - active orders, free))
+//	target  = max(0, min(quota - active orders, free - lost orders))
 //	offered = quota - withheld - active orders - units that cancelled or vanished orders hold
 //	gap     = target - offered
 //

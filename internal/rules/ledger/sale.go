@@ -7,8 +7,18 @@ type Sale struct {
 	// Idle is the units that nobody can buy: unsold in closed buckets, or reserved for an order that has vanished or that staff
 	// have moved to another SKU. An order that they have moved here has its unit elsewhere, and counts as -1.
 	Idle int64
+	// Lost is the idle units whose orders PostgreSQL has lost. Their deductions are lost too, so the row shows their goods as free.
+	Lost int64
 	// Unsteady means that a bucket changed while it was read, so that Idle may be too high.
 	Unsteady bool
+}
+
+// Target leaves the lost orders their goods. With 3 of them and 10 free units, it is at most 7.
+func (s Sale) Target() int64 {
+	if s.Row == nil {
+		return s.Version.Target()
+	}
+	return upTo(s.Version.Target(), s.Free()-s.Lost)
 }
 
 // Offered is the units that buyers can get or have reserved. It is below zero if orders wait for a unit.
@@ -53,7 +63,7 @@ func (s Sale) Addable(resells bool) int64 {
 	if s.Unsteady {
 		offered += max(s.Idle, 0)
 	}
-	return s.Free() - offered
+	return s.Free() - s.Lost - offered
 }
 
 // Delivered is the addable units by which a counter's total exceeds the quota. The others are restocked units that the sale

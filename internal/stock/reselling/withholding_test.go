@@ -2,6 +2,7 @@ package reselling_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -38,6 +39,25 @@ func TestRedisOffersTheQuotaAsFarAsTheShopHasIt(t *testing.T) {
 			s.wantClean()
 		})
 	}
+}
+
+// The row shows the goods of lost orders as free. If the sale sold them, those orders could not be recreated.
+func TestTheGoodsOfLostOrdersStayOffSale(t *testing.T) {
+	s := newWarehouse(t, 20, 20, freeColumn)
+	buyers := s.sell(10)
+	s.orderRegularly(6)
+	s.want(s.twice(), "", 4)
+
+	s.unguarded(`DELETE FROM seckill.reservation_claim WHERE reservation_id IN ('` + strings.Join(buyers[:3], "', '") + `')`)
+	s.sql(`WITH lost AS (DELETE FROM shop.orders WHERE order_id = ANY ($1)) UPDATE shop.stock SET sold = sold - 3`, buyers[:3])
+	s.must(s.postgres.ReportTasks(t.Context(), s.compare(reconcile.Options{Deep: true}).Tasks(nil)))
+	s.want(s.twice(), "", 4)
+
+	s.orderRegularly(2)
+	s.want(s.twice(), "", 2)
+
+	s.cancel(buyers[3:8]...)
+	s.want(s.twice(), "returned=5", 7)
 }
 
 func TestARefundedOrderKeepsItsUnitUntilTheRestock(t *testing.T) {

@@ -159,6 +159,11 @@ func timesMoved(before, after reservation.Version, actor, reason string) AuditEn
 const bucketColumns = `s.bucket_id, s.initial, s.confirmed_at IS NOT NULL, s.retention_until <= clock_timestamp() + $3,
 	(extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL, s.added - s.withdrawn`
 
+// lostOrdersOfBucket counts the orders of the bucket s that await an operator because PostgreSQL has lost them.
+const lostOrdersOfBucket = `(SELECT coalesce(sum(count), 0)::bigint FROM seckill.manual_task
+	WHERE kind = '` + reconcile.CheckOrderCreatedWithoutOrder + `' AND state IN ('open', 'approved')
+	  AND scope = 'a:' || s.activity_id || ':s:' || s.sku_id || ':v:' || s.activity_version || ':b:' || s.bucket_id)`
+
 // newestFirst is the versions n, with the condition of the index that has each activity's newest at one end.
 const newestFirst = `seckill.scope_allocation AS n WHERE n.total >= 0`
 
@@ -202,7 +207,8 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]s
 		)
 		SELECT EXISTS (SELECT FROM seckill.accepted_difference),
 		       k.activity_id, k.sku_id, k.newest, k.since, s.activity_version, s.allocated, s.buckets, s.starts_at, s.ends_at,
-		       s.imported, s.withheld, least(s.taken_unasked, greatest(s.withheld, 0)), s.bookings, s.next, s.kept, s.served_earlier, `+bucketColumns+`
+		       s.imported, s.withheld, least(s.taken_unasked, greatest(s.withheld, 0)), s.bookings, s.next, s.kept, s.served_earlier,
+		       `+lostOrdersOfBucket+`, `+bucketColumns+`
 		FROM chosen AS k CROSS JOIN LATERAL (
 			SELECT s.*, coalesce(a.allocated, a.total) AS allocated, a.buckets, `+withheldOfVersion+` AS withheld, a.taken_unasked, a.bookings,
 			       coalesce(a.successor, 0) AS next, `+keptByRoll+` AS kept, `+rowServedEarlier+` AS served_earlier
@@ -217,11 +223,12 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]s
 	var sku stockcount.SKU
 	var since *int64
 	var anyAccepted bool
+	var lostOrders int64
 	var v stockcount.Version
 	var b reservation.Bucket
 	_, err = pgx.ForEachRow(rows, []any{
 		&anyAccepted, &sku.ActivityID, &sku.SKUID, &sku.Newest, &since, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt,
-		&v.Imported, &v.Withheld, &v.Unasked, &v.Revision, &v.Successor, &v.Kept, &v.RowServedEarlier,
+		&v.Imported, &v.Withheld, &v.Unasked, &v.Revision, &v.Successor, &v.Kept, &v.RowServedEarlier, &lostOrders,
 		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied,
 	}, func() error {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != sku.ActivityID || skus[n-1].SKUID != sku.SKUID {
@@ -236,6 +243,7 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]s
 		}
 		last := &k.Versions[len(k.Versions)-1]
 		last.Buckets = append(last.Buckets, b)
+		last.LostOrders += lostOrders
 		return nil
 	})
 	if err == nil && anyAccepted {
