@@ -60,8 +60,10 @@ func (s *sweep) readRestocks(ctx context.Context, id reservation.VersionID, v le
 	fall, known := v.Tally().FallSince(before)
 
 	if v.Row.FreeOnly {
-		// Without a surplus, wrongly inactive orders look like a shortage. Regular orders lower the tally too, so a fall proves nothing.
-		if (v.Surplus() > 0 && known && fall == 0) || (v.Surplus() <= 0 && v.Few(v.Shortage())) {
+		// Wrongly inactive orders find only as much room as the surplus had before them, and the others look like a shortage.
+		// Regular orders lower the tally too, so a fall proves nothing.
+		earlierSurplus := v.Surplus() + fall
+		if (known && (fall == 0 || v.Few(earlierSurplus))) || (v.Surplus() <= 0 && v.Few(v.Shortage())) {
 			return restocksProven, nil
 		}
 		return restocksUnproven, nil

@@ -163,6 +163,34 @@ func TestTheTallyTellsRestocksFromAWrongView(t *testing.T) {
 	}
 }
 
+// The guide's row has no surplus. Regular orders take 10 of the sale's 40 goods, and the other 30 orders turn inactive.
+func TestAShortageDoesNotHaltTheReturns(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		restocked bool
+		pass      string
+		available int64
+	}{"restocked": {true, "returned=29 shop_has_fewer=1", 29}, "wrong view": {false, "shop_has_fewer=30", 0}} {
+		t.Run(name, func(t *testing.T) {
+			s := newWarehouse(t, 40, 40, freeColumn)
+			buyers := s.sell(30)
+			s.orderRegularly(10)
+			s.want(s.twice(), "", 0)
+
+			if c.restocked {
+				s.cancel(buyers...)
+				s.orderRegularly(1)
+			} else {
+				s.refund(buyers...)
+			}
+
+			s.want(s.twice(), c.pass, c.available)
+			s.equal("the tasks", s.openTasks(), "")
+		})
+	}
+}
+
 func TestTheTallyFollowsRegularOrdersBetweenTwoWaves(t *testing.T) {
 	s := newWarehouse(t, 30, 400, freeColumn)
 	buyers := s.sell(30)
