@@ -43,8 +43,7 @@ func RocketMQ(m servicehealth.RocketMQ, c Messaging) []Row {
 			r.add("answers", Broken, "this is a proxy's gRPC port, through which the daemon can neither send nor read",
 				"set rocketmq.name_servers to the proxy's remoting port: its remotingListenPort, by default 8080")
 		case remoting.IsDenied(err):
-			r.add("answers", Broken, "the proxy rejects the credentials, so no message is sent or checked: "+err.Error(),
-				"correct rocketmq.access_key and rocketmq.secret_key, and grant the permissions in docs/adopt/rocketmq.md")
+			r.add("answers", Broken, "the proxy rejects the credentials, so no message is sent or checked: "+err.Error(), remedy(rocketmq.Cause(err)))
 		case m.Answers():
 			r.add("answers", Warning, "this name server is unreachable, but others respond: "+err.Error(), remedy(rocketmq.Cause(err)))
 		default:

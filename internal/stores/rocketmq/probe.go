@@ -46,7 +46,7 @@ func (h Health) Err() error {
 
 var errNoMaster = errors.New("no master in the route")
 
-// Cause says why a request has failed, as a cause of package servicehealth, or as [UnknownNoRoute].
+// Cause says why a request has failed, as a cause of package servicehealth, or as [UnknownNoRoute] or [CauseNoPermission].
 func Cause(err error) string {
 	_, answered := errors.AsType[*remoting.CodeError](err)
 	switch {
@@ -57,7 +57,7 @@ func Cause(err error) string {
 	case errors.Is(err, errReplica):
 		return servicehealth.CauseReplica
 	case remoting.IsDenied(err):
-		return servicehealth.CauseLoginRefused
+		return CauseNoPermission
 	case remoting.IsCode(err, remoting.SystemBusy):
 		return servicehealth.CauseSlow
 	case answered, errors.Is(err, remoting.ErrProtocol), errors.Is(err, remoting.ErrGRPC):

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -30,6 +31,16 @@ func TestRefusalsThatAreNoFaultOfTheMessage(t *testing.T) {
 	}
 	if outcome, _ := classifyError(&remoting.CodeError{Code: 1, Remark: "wait response on the channel <127.0.0.1:10911> timeout, 3000(ms)"}); outcome != reservation.SendUnknown {
 		t.Errorf("a proxy that got no answer: %s", outcome)
+	}
+}
+
+// A proxy looks its users up on a broker, and gives this answer to everybody while none is up.
+func TestAnUnknownUserMayMeanThatTheBrokersAreDown(t *testing.T) {
+	t.Parallel()
+
+	cause := Cause(&remoting.CodeError{Code: 1, Remark: "User:u is not found."})
+	if advice := texts.Remedy(cause)[0].EN; !strings.Contains(advice, "the brokers are up") {
+		t.Errorf("%s: %s", cause, advice)
 	}
 }
 

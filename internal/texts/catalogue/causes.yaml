@@ -452,11 +452,13 @@ broker_busy:
     - en: Check the broker's disk, load and replicas.
       zh: 检查 Broker 的磁盘、负载和副本。
 no_permission:
-  en: the account does not have permission to publish to the topic
-  zh: 账号无权向该 Topic 发送消息
+  en: the account is refused, or a proxy cannot verify it
+  zh: 账号被拒绝，或代理无法验证该账号
   steps:
-    - en: Check `rocketmq.access_key` and `rocketmq.secret_key`, grant that account publish permission, and make the topic writable.
-      zh: 核对 `rocketmq.access_key` 和 `rocketmq.secret_key`，给该账号授予发送权限，并确认 Topic 可写。
+    - en: >-
+        Behind a proxy, first check that the brokers are up, because it refuses every account without them. Otherwise check
+        `rocketmq.access_key`, `rocketmq.secret_key` and that account's permissions, and make the topic writable.
+      zh: 使用代理时，先确认 Broker 在运行：没有 Broker，代理会拒绝所有账号。否则请核对 `rocketmq.access_key`、`rocketmq.secret_key` 和该账号的权限，并确认 Topic 可写。
 queue_gone:
   en: the topic has fewer queues than the daemon's cached route lists
   zh: Topic 的队列数少于守护进程获知的数量

@@ -434,7 +434,6 @@ set rocketmq.name_servers to the name servers (by default port 9876), or run the
 this is a proxy's gRPC port, through which the daemon can neither send nor read: 这是 Proxy 的 gRPC 端口，守护进程无法通过它发送或读取
 'set rocketmq.name_servers to the proxy''s remoting port: its remotingListenPort, by default 8080': 请把 rocketmq.name_servers 设为 Proxy 的 Remoting 端口，即 remotingListenPort，默认 8080
 'the proxy rejects the credentials, so no message is sent or checked: {error}': Proxy 拒绝了该账号，无法发送消息，也无法了结预占：{error}
-correct rocketmq.access_key and rocketmq.secret_key, and grant the permissions in docs/adopt/rocketmq.md: 请修正 rocketmq.access_key 和 rocketmq.secret_key，并按 docs/adopt/rocketmq.md 授权
 the name servers have no route for topic {topic}: NameServer 上没有 Topic {topic} 的路由
 create the topic, or correct {setting}: 请创建该 Topic，或修正 {setting}
 'rocketmq.dead_letter_topic has no route: expired reservations wait and keep their units': rocketmq.dead_letter_topic 没有路由：过期预占会一直等待并占用库存
