@@ -114,7 +114,7 @@ func TestAShortfallAfterALostAdditionAdvisesRepeatingIt(t *testing.T) {
 	s := newShop(t)
 	task := s.loseOrders(2)
 	s.leaveFree(1)
-	for _, advice := range []string{"raise the total in the shop's stock table by 1", "--add 5"} {
+	for _, advice := range []string{"obtain 1 more and enter them in the shop's stock table", "--add 5"} {
 		if _, err := s.approve(task, resend); err == nil || !strings.Contains(err.Error(), advice) {
 			t.Errorf("got %v, want the advice %q", err, advice)
 		}

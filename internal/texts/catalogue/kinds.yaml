@@ -576,9 +576,9 @@ count_drift:
         Repair the drift that can be traced to individual reservations: `reconciler reconcile {bucket} --deep --repair`.
       zh: 先修复能定位到具体预占的差异：`reconciler reconcile {bucket} --deep --repair`。
     - en: >-
-        If a difference remains, run `reconciler scope pause {bucket}` and approve the recount: `reconciler task approve
-        {task} --reason "why"`.
-      zh: 仍有差异则执行 `reconciler scope pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
+        If a `count_drift` task is then open, run `reconciler scope pause {bucket}` and approve the recount: `reconciler task approve
+        {task} --reason "why"`. Otherwise the other findings explain the difference.
+      zh: 如果没有未结的 `count_drift` 任务，说明差异来自其他检查结果；如果有，则执行 `reconciler scope pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
     - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
       zh: 恢复秒杀：`reconciler scope resume {bucket}`。
     - en: >-

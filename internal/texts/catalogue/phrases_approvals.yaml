@@ -112,8 +112,10 @@ approval.resend_short:
     permanently.
   zh: 活动 {activity} 的 SKU {sku} 在商城缺 {n} 件库存：{needed} 位用户需要库存，而剩余 {free} 件。此时重发会让用户被永久拒单。
 approval.resend_raise_total:
-  en: Cancel any orders that a restore has revived, or raise the total in the shop's stock table by {units}, then approve again.
-  zh: 请重新取消因数据库恢复而复活的订单，或把商城库存表中的总量调高 {units} 件，然后重新批准。
+  en: >-
+    Cancel any orders that a restore has revived, or obtain {units} more and enter them in the shop's stock table, then approve again. If there
+    are no more goods, refund these buyers and approve with `--action release`.
+  zh: 请重新取消因数据库恢复而复活的订单，或补货 {units} 件并录入商城库存表，然后重新批准。如果无货可补，请给这些用户退款，并用 `--action release` 批准。
 approval.resend_repeat_addition:
   en: >-
     Redis has more stock than PostgreSQL records. If a restore has undone a stock addition, repeat it with `reconciler scope supply {flags}
