@@ -217,7 +217,7 @@ bench-consumer: $(DEVSTACK) ## compare the built-in consumer with pgbench, and m
 	@$(WITH_UNTUNED_STACK) $(GO) test -timeout 60m -count 1 -tags bench -run '^TestBenchConsumer' -v ./internal/consumer -args $(BENCHFLAGS)
 
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
-BENCHPARTS ?= million cost sale faults crowd sold-out http-cost http-memory http-limit http-lookups http-sale http-savings http-slow-broker
+BENCHPARTS ?= million cost sale faults crowd sold-out http-cost http-memory http-limit http-lookups http-sale http-slow-broker
 BENCHFLAGS ?=
 bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS) || failed=1;)
 .PHONY: bench-gateway
@@ -235,7 +235,6 @@ bench-gateway: $(DEVSTACK) ## load-test the gateways; writes bench/gateway-resul
 	$(call bench_part,http-lookups,TestBenchServiceLookups,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-sale,TestBenchServiceSale,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-sale,TestBenchServiceRecovery,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
-	$(call bench_part,http-savings,TestBenchServiceSavings,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-slow-broker,TestBenchServiceWithASlowBroker,./internal/tests/examples,$(WITH_UNTUNED_STACK)) \
 	exit $$failed
 

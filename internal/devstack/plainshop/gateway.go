@@ -1,7 +1,6 @@
 package plainshop
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -71,7 +70,6 @@ func (g *Gateway) Start() {
 	tb.Helper()
 
 	cmd := g.shop.command(tb.Context(), g.settings, "gateway")
-	cmd.Path = cmp.Or(g.shop.gatewayProgram, cmd.Path)
 
 	began := time.Now()
 	g.Server = stacktest.StartGateway(tb, cmd)

@@ -47,8 +47,6 @@ type Options struct {
 	RedisAddr string
 	// TextUserIDs makes the order table's user_id a text column.
 	TextUserIDs bool
-	// GatewayProgram replaces the gateways' binary, for example with an earlier release.
-	GatewayProgram string
 	// Release is the binary of an earlier release. It installs the shop, and runs everything until [Shop.Upgrade].
 	Release string
 }
@@ -83,10 +81,9 @@ type Shop struct {
 	dir   string // the plan of the adoption, with the daemon's config.yaml
 	env   []string
 
-	program        string
-	gatewayProgram string
-	consumerLogin  string
-	health         postgresHealth
+	program       string
+	consumerLogin string
+	health        postgresHealth
 
 	mu        sync.Mutex
 	gateways  []*Gateway // behind the load balancer
@@ -102,7 +99,7 @@ func Open(tb testing.TB, stack *devstack.Stack, o Options) *Shop {
 	s := &Shop{
 		Redis: stacktest.RedisTarget{Addrs: []string{redisAddr}}.Client(tb),
 		Keys:  reservation.Keyspace(stacktest.Scope(tb).ActivityID + ":"),
-		tb:    tb, stack: stack, dir: tb.TempDir(), program: cmp.Or(o.Release, stacktest.Program(tb)), gatewayProgram: o.GatewayProgram,
+		tb:    tb, stack: stack, dir: tb.TempDir(), program: cmp.Or(o.Release, stacktest.Program(tb)),
 		cancelled: map[string]time.Time{},
 	}
 	s.Topic, s.Group = stacktest.Topic(tb, stack, queues)

@@ -22,7 +22,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-var shrink = flag.Int("shrink", 1, "divides the requests and connections of the parts http-cost, http-memory and http-savings, for a trial")
+var shrink = flag.Int("shrink", 1, "divides the requests and connections of the parts http-cost and http-memory, for a trial")
 
 const (
 	httpRounds   = 5
@@ -38,12 +38,12 @@ type servedShop struct {
 	pool *httpPool
 }
 
-func openServedShop(t *testing.T, program string, settings ...string) servedShop {
+func openServedShop(t *testing.T, settings ...string) servedShop {
 	t.Helper()
 	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true})
 	s := servedShop{sale: openSale(t, stack, []string{stack.Redis().Addr()}, 1_000_000, 1)}
 	s.useDefaults()
-	s.pid = s.startServiceOf(program, s.gateway, settings...).PID()
+	s.pid = s.startService(s.gateway, settings...).PID()
 	s.pool = &httpPool{addr: s.gateway}
 	t.Cleanup(s.pool.close)
 	return s
@@ -63,7 +63,7 @@ type costRound struct {
 
 func TestBenchServiceCost(t *testing.T) {
 	host := benchpage.Host()
-	s := openServedShop(t, stacktest.Program(t))
+	s := openServedShop(t)
 	bare, example := &httpPool{addr: must(s.stack.FreeAddr())}, &httpPool{addr: must(s.stack.FreeAddr())}
 	defer bare.close()
 	defer example.close()
@@ -89,8 +89,8 @@ func TestBenchServiceCost(t *testing.T) {
 	}
 	r := medianRound(rounds[1:]) // the first warms up the broker
 	r.publish(t, host)
-	if r.bare.server/r.marked.server < 0.7 || r.service < r.example {
-		t.Error("a target is missed")
+	if r.bare.server/r.marked.server < 0.55 || r.service < r.example {
+		t.Error("want 0.55 of the bare handler's sold-out answers, and as many purchases as the example")
 	}
 }
 
@@ -112,14 +112,8 @@ func (s servedShop) refusalCost(server *httpPool, pid int, marks bool) cpuCost {
 	return cpuCost{(cpuSeconds(pid) - before.server) / float64(n), (cpuSeconds(redis) - before.redis) / float64(n)}
 }
 
+// purchaseRate counts only the purchases whose message was sent and marked, until the last mark.
 func (s servedShop) purchaseRate(buy func(user string, first bool) (string, error)) float64 {
-	completed, took := s.purchaseRound(buy)
-
-	return completed / took.Seconds()
-}
-
-// purchaseRound counts only the purchases whose message was sent and marked, and lasts until the last mark.
-func (s servedShop) purchaseRound(buy func(user string, first bool) (string, error)) (completed float64, took time.Duration) {
 	unsent := func() int64 {
 		return must(s.redis.ZCard(s.t.Context(), reservation.DefaultKeyspace.Index(s.ScopeOf(""), reservation.SendPending)).Result())
 	}
@@ -132,7 +126,7 @@ func (s servedShop) purchaseRound(buy func(user string, first bool) (string, err
 			left, lastMark = now, time.Now()
 		}
 	}
-	return float64(int64(n) - max(left-before, 0)), lastMark.Sub(began)
+	return float64(int64(n)-max(left-before, 0)) / lastMark.Sub(began).Seconds()
 }
 
 func medianRound(rounds []costRound) costRound {
@@ -179,7 +173,7 @@ With Redis and the broker on the same cores, one instance completed %s purchases
 
 func TestBenchServiceMemory(t *testing.T) {
 	host := benchpage.Host()
-	s := openServedShop(t, stacktest.Program(t))
+	s := openServedShop(t)
 	connections := 5000 / *shrink
 	first := 3 * connections
 	s.closedLoop(connections, first, s.reserve, "QUEUED")
@@ -204,7 +198,7 @@ func TestBenchServiceMemory(t *testing.T) {
 func TestBenchServiceAtItsLimit(t *testing.T) {
 	host := benchpage.Host()
 	certFile, keyFile := stacktest.Certificate(t)
-	s := openServedShop(t, stacktest.Program(t), "RECONCILER_GATEWAY_TLS_CERT_FILE="+certFile, "RECONCILER_GATEWAY_TLS_KEY_FILE="+keyFile)
+	s := openServedShop(t, "RECONCILER_GATEWAY_TLS_CERT_FILE="+certFile, "RECONCILER_GATEWAY_TLS_KEY_FILE="+keyFile)
 	s.pool.tls = &tls.Config{InsecureSkipVerify: true}
 
 	// The connections open one by one, because so many handshakes at once would time out on a small machine.

@@ -19,13 +19,7 @@ func (s *sale) lookupLogin() string {
 // startService starts an instance of `reconciler gateway`.
 func (s *sale) startService(addr string, settings ...string) *stacktest.Server {
 	s.t.Helper()
-
-	return s.startServiceOf(stacktest.Program(s.t), addr, settings...)
-}
-
-func (s *sale) startServiceOf(program, addr string, settings ...string) *stacktest.Server {
-	s.t.Helper()
-	cmd := exec.Command(program, "gateway")
+	cmd := exec.Command(stacktest.Program(s.t), "gateway")
 	cmd.Env = slices.Concat(s.env, stacktest.GatewaySettings(addr, secret), settings, []string{"RECONCILER_GATEWAY_POSTGRES_URL=" + s.lookupLogin()})
 	cmd.Env = append(cmd.Env, stacktest.UnreportedGateway(s.t, s.stack.Redis().Addr())...)
 	cmd.SysProcAttr = ownSession()
