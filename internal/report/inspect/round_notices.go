@@ -26,11 +26,15 @@ func (f *facts) addRoundNotices(h *StatusSummary) {
 			continue
 		}
 
-		if leftover := k.leftover(f.Replaced.reference); leftover.Units > 0 && k.onSale() {
+		switch leftover := k.leftover(f.Replaced.reference); {
+		case !k.onSale():
+		case leftover.Units > 0:
 			h.Leftovers = append(h.Leftovers, Leftover{From: k.previous, To: k.current, Units: leftover.Units})
 			cancellations = append(cancellations, k.advise(leftover, f.Replaced.reference))
 			offSale += leftover.Units
 			anyLost = anyLost || k.lostEarlier
+		default:
+			cancellations = append(cancellations, k.adviseOnShortage()...)
 		}
 
 		if orders := k.uncheckedPayments(); orders > 0 {
@@ -70,7 +74,7 @@ func (k *skuRounds) advise(leftover ledger.Leftover, reference bool) texts.Text 
 
 	current := k.rounds.Current()
 	command := texts.VersionFlags(k.current)
-	steps := k.oldRowChanges(leftover.InOldRows)
+	steps, _ := k.oldRowChanges(leftover.InOldRows)
 
 	if leftover.InOldRows > 0 && current.Added > current.Advised {
 		advice = append(advice, texts.Say("rounds.cancelled_if_not_added"))
@@ -95,8 +99,24 @@ func (k *skuRounds) advise(leftover ledger.Leftover, reference bool) texts.Text 
 	return texts.Sentences(append(advice, texts.Say("rounds.cancelled_step", "steps", texts.Clauses(steps...)))...)
 }
 
-// oldRowChanges says how to take so many units out of the replaced rounds' own rows. Otherwise they would be free in two rows.
-func (k *skuRounds) oldRowChanges(units int64) (steps []texts.Text) {
+// adviseOnShortage names the units that the current round lacks while cancellations have freed them in an old row, as after
+// late payments have taken them back. The quota still has them, so only the totals must move.
+func (k *skuRounds) adviseOnShortage() []texts.Text {
+	current := k.rounds.Current()
+
+	steps, units := k.oldRowChanges(current.Shortage())
+	if units == 0 {
+		return nil
+	}
+
+	what := sentence(in(texts.Say("rounds.free_in_old_row", "n", units), k.current))
+	steps = append(steps, texts.Say("rounds.raise_total", "number", current.Number, "units", units))
+
+	return []texts.Text{texts.Sentences(what, texts.Say("rounds.move_totals", "steps", texts.Clauses(steps...)))}
+}
+
+// oldRowChanges says how to take up to so many units out of the replaced rounds' own rows. Otherwise they would be free in two rows.
+func (k *skuRounds) oldRowChanges(units int64) (steps []texts.Text, taken int64) {
 	current := k.rounds.Current()
 	current.Added = 0
 	current.Advised = 0
@@ -104,13 +124,13 @@ func (k *skuRounds) oldRowChanges(units int64) (steps []texts.Text) {
 	for _, old := range k.rounds.Replaced() {
 		inRow := ledger.Rounds{old, current}.CancelledOffSale().InOldRows
 
-		if part := min(inRow, units); part > 0 {
+		if part := min(inRow, units-taken); part > 0 {
 			steps = append(steps, texts.Say("rounds.lower_total", "number", old.Number, "units", part))
-			units -= part
+			taken += part
 		}
 	}
 
-	return steps
+	return steps, taken
 }
 
 // serial makes the reason of each advised addition unique. The command would take the same reason for a repeat.

@@ -59,3 +59,40 @@ func TestTheAdviceAfterARollFitsTheStockTable(t *testing.T) {
 		}
 	}
 }
+
+// The units of 10 cancelled orders were added to version 2. Then 5 late payments took theirs back, and other old orders were cancelled.
+func TestAShortageNamesTheUnitsThatAreFreeInAnOldRow(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		active, total int64 // of version 1, and of the row of version 2
+		want          string
+	}{
+		"none is cancelled":     {25, 75, ""},
+		"three are":             {22, 75, "version 1 in your stock table by 3; raise that of version 2 by 3."},
+		"five are":              {20, 75, "version 1 in your stock table by 5; raise that of version 2 by 5."},
+		"two are delivered too": {20, 77, "version 1 in your stock table by 3; raise that of version 2 by 3."},
+		"nothing is lacking":    {20, 80, ""},
+	} {
+		old := ledger.Version{Number: 1, Quota: 30, Rolled: true, Row: &ledger.Row{Total: 25, Sold: c.active}}
+		old.Orders = ledger.Orders{Active: c.active, Cancelled: 30 - c.active}
+		current := ledger.Version{Number: 2, Quota: 80, Withheld: 80 - c.total, Row: &ledger.Row{Total: c.total}}
+
+		f := healthy()
+		f.addBucket("s", 2, 0)
+		f.Scopes[2].EndsAt = f.now.AddDate(100, 0, 0)
+		f.Replaced.skus = []skuRounds{{
+			buckets: f.Scopes, hasView: true, current: reservation.VersionID{ActivityID: "a", SKUID: "s", Version: 2},
+			rounds: ledger.Rounds{{Version: old}, {Version: current, Available: c.total, Added: 10, Advised: 10}},
+		}}
+
+		h := StatusSummary{Next: next(nil)}
+		f.addRoundNotices(&h)
+
+		switch {
+		case c.want == "" && len(h.Notices) == 0:
+		case c.want == "" || len(h.Notices) != 1 || !strings.HasSuffix(h.Notices[0].EN, c.want):
+			t.Errorf("%s: the notices are %q", name, h.Notices)
+		}
+	}
+}

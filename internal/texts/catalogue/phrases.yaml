@@ -1074,6 +1074,13 @@ rounds.cancelled_or_unsold:
 rounds.cancelled_step:
   en: 'If this round already has all that you want to sell, do nothing. Otherwise {steps}'
   zh: 如果本轮已包含你想售卖的全部库存，则无需处理。否则请{steps}
+rounds.free_in_old_row:
+  en: '{n} units that this round lacks are free in the stock row of an earlier one'
+  one: 1 unit that this round lacks is free in the stock row of an earlier one
+  zh: 本轮缺少的 {n} 件库存在之前轮次的库存记录中仍然可用
+rounds.move_totals:
+  en: If you still have these goods, {steps}.
+  zh: 如果确实还有货，请{steps}。
 rounds.lower_total:
   en: lower the total of version {number} in your stock table by {units}
   zh: 把库存表中版本 {number} 的总量调低 {units} 件
