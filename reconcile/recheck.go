@@ -48,7 +48,7 @@ func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation
 	report.unconfirmed = map[Scope]bool{}
 	gone := map[Scope]bool{}
 	for i, row := range report.Scopes {
-		if report.members[row.Scope] && row.Verdict == VerdictDrift && row.Deviation != nil && (!report.closed[row.Scope] || mayBePaidLate(row, late[row.Scope])) {
+		if report.members[row.Scope] && row.Verdict == VerdictDrift && row.Deviation != nil && (!report.closed[row.Scope] || mayBeShort(row, late[row.Scope])) {
 			gone[row.Scope] = r.recount(ctx, report, &report.Scopes[i], drifting[row.Scope], late[row.Scope])
 		}
 	}
@@ -58,10 +58,10 @@ func (r *Reconciler) recheck(ctx context.Context, o Options, last reconciliation
 	return report
 }
 
-// mayBePaidLate reports whether late payments can explain a closed bucket's count. They make it short, unless archived
-// orders hide that. A surplus is not counted again, because only the members tell it from archived orders.
-func mayBePaidLate(row ScopeReport, late lateOrders) bool {
-	return (*row.Deviation < 0 && row.Redis.ReturnedTotal > 0) || (*row.Deviation <= 0 && late.seen > 0)
+// mayBeShort reports whether a closed bucket lacked units when it was counted, which archived orders can hide. A surplus
+// is not counted again, because only the members tell it from archived orders.
+func mayBeShort(row ScopeReport, late lateOrders) bool {
+	return *row.Deviation < 0 || (*row.Deviation == 0 && late.seen > 0)
 }
 
 // lateOrders counts the late payments of one bucket that are not overdue.

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -214,6 +216,57 @@ func TestPassesShareTheirTime(t *testing.T) {
 			t.Fatalf("not healed after %d passes", passes)
 		}
 	}
+}
+
+func TestASlowSKUGetsTheTimeThatTheOthersLeave(t *testing.T) {
+	s := one(t, 1)
+	s.reserve(100)
+	for range 9 {
+		s = s.beside(func(scope *reservation.Scope) { scope.SKUID += "z" })
+	}
+
+	claims := &slow{Claims: s.orders}
+	r := s.reconciler()
+	r.Claims = claims
+	r.SetClock(claims.now)
+
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute) // a tenth of the walks' time is less than one read
+	defer cancel()
+
+	report, err := r.Run(ctx, reconcile.Options{Batch: 100, FailedOver: func(reservation.Scope) bool { return true }})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if claims.passed == 0 || report.Verdict != reconcile.VerdictConsistent {
+		t.Errorf("%s after %s: %+v", report.Verdict, claims.passed, report.Incomplete)
+	}
+}
+
+// beforeWalk is a Redis in which something happens between the counts and the members.
+type beforeWalk struct {
+	reconcile.Members
+	happen func()
+}
+
+func (m beforeWalk) IndexPages(ctx context.Context, index reservation.Index, requests []stockcount.PageRequest) []stockcount.PageReply {
+	m.happen()
+	return m.Members.IndexPages(ctx, index, requests)
+}
+
+// A failover that loses a roll leaves such a bucket, and two runs come to it.
+func TestAClosedBucketThatAnotherRunRepairsIsCountedAgain(t *testing.T) {
+	s := one(t, 1)
+	all := settled(t, s)
+	s.lose(all[0], true)
+	s.do("hset", reservation.DefaultKeyspace.Meta(s.scopes[0]), "state", reservation.ScopeClosed)
+	s.exec(`UPDATE seckill.scope SET state = 'CLOSED'`)
+
+	report := s.runWith(s.deep(), func(r *reconcile.Reconciler) {
+		r.Members = beforeWalk{r.Members, sync.OnceFunc(func() { s.run(s.repairing(0)) })}
+	})
+
+	s.want(report, "consistent", "b0 +0")
 }
 
 // A repair that is not allowed changes nothing, and says why.

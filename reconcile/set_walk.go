@@ -92,11 +92,31 @@ func (p *setPass) walkGroups(ctx context.Context, groups [][]*skuWalk, atOnce in
 	return worker.Each(len(groups), atOnce, func(i int) error { return p.newGroup(groups[i]).walkGroup(ctx) })
 }
 
-// walkInTime gives each SKU an equal share of the time. The next run continues where its walk ended.
+// walkInTime gives each SKU an equal share of the time, and then shares what is left among the unfinished ones. Otherwise
+// one slow read among 200 SKUs would leave the run incomplete. The next run continues where a walk ended.
 func (p *setPass) walkInTime(ctx context.Context, skus []*skuWalk) error {
 	deadline, _ := ctx.Deadline()
 	began := p.source.now()
 	end := began.Add(deadline.Sub(began) / walkShare)
+
+	err := p.walkInShares(ctx, skus, end)
+	if err != nil || p.source.now().After(end) {
+		return err
+	}
+
+	unfinished := slices.DeleteFunc(skus, func(w *skuWalk) bool { return !p.cut[nameOf(w.SKU)] })
+	clear(p.cut)
+
+	for _, w := range unfinished {
+		for _, s := range w.scopes {
+			p.walked.scope(s).Indexes = nil // an index that was cut short counts as read
+		}
+	}
+
+	return p.walkInShares(ctx, unfinished, end)
+}
+
+func (p *setPass) walkInShares(ctx context.Context, skus []*skuWalk, end time.Time) error {
 	for i := range skus {
 		g, now := p.newGroup(skus[i:i+1]), p.source.now()
 		g.until = now.Add(end.Sub(now) / time.Duration(len(skus)-i))
