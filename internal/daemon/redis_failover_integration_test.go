@@ -140,10 +140,25 @@ func TestTheFinancialRiskIsUnknownUntilTheNodeIsReconciled(t *testing.T) {
 	s.steps(slow, daemon.JobReconcileQuick)
 	want("after a run that was too short, and one that only counts", true)
 
-	requested := saletest.Column[string](t, s.db, `SELECT name FROM seckill.job WHERE run_requested_at IS NOT NULL`)
-	if !slices.Contains(requested, daemon.JobReconcileDeep) {
-		t.Errorf("requested %v, want a deep reconciliation", requested)
+	wantRequest := func(when string, deep bool) {
+		t.Helper()
+
+		requested := saletest.Column[string](t, s.db, `UPDATE seckill.job SET run_requested_at = NULL WHERE run_requested_at IS NOT NULL RETURNING name`)
+		if slices.Contains(requested, daemon.JobReconcileDeep) != deep {
+			t.Errorf("%s: requested %v; want a deep reconciliation: %t", when, requested, deep)
+		}
 	}
+	wantRequest("after a run that was too short", true)
+
+	stock := reservation.DefaultKeyspace.Stock(s.scope)
+	s.must(s.redis.Rename(t.Context(), stock, stock+":away").Result())
+	_, _ = slow.Step(t.Context(), daemon.JobReconcileDeep) // both are incomplete
+	_, _ = slow.Step(t.Context(), daemon.JobReconcileQuick)
+	wantRequest("while a bucket is lost", false)
+
+	s.must(s.redis.Rename(t.Context(), stock+":away", stock).Result())
+	s.steps(slow, daemon.JobReconcileQuick)
+	wantRequest("once it is back", true)
 
 	s.steps(d, daemon.JobReconcileDeep)
 	want("after the deep reconciliation", false)

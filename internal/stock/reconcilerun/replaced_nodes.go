@@ -15,6 +15,7 @@ import (
 type oversizedNodes struct {
 	mu    sync.Mutex
 	nodes redisstore.NodeIdentities
+	owed  bool // their deep run could not read everything
 }
 
 func (o *oversizedNodes) add(nodes redisstore.NodeIdentities) {
@@ -32,6 +33,25 @@ func (o *oversizedNodes) removeFrom(nodes redisstore.NodeIdentities) {
 	defer o.mu.Unlock()
 
 	maps.DeleteFunc(nodes, func(node int64, identity string) bool { return o.nodes[node] == identity })
+}
+
+// needAnotherDeepRun reports whether the nodes' deep run failed for a cause that is over, such as a lost bucket.
+func (o *oversizedNodes) needAnotherDeepRun(report *reconcile.Report) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+
+	switch {
+	case report.Mode == reconcile.ModeDeep && report.Complete():
+		o.nodes = nil
+		o.owed = false
+	case report.Mode == reconcile.ModeDeep:
+		o.owed = len(o.nodes) > 0
+	case o.owed && report.Complete():
+		o.owed = false
+		return true
+	}
+
+	return false
 }
 
 // replacedNodes returns the Redis nodes that have restarted or been replaced since their last reconciliation, if this

@@ -176,6 +176,7 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 		out.NotStored = errors.Join(out.NotStored, r.archive(report))
 	default:
 		r.save(ctx, q, evaluation, &out)
+		out.NeedsDeepRun = r.oversized.needAnotherDeepRun(report)
 		r.noteReconciled(ctx, replaced, o, &out)
 	}
 	return out, nil
