@@ -153,7 +153,7 @@ func (l *problems) first(id reservation.VersionID, fits func(Problem) bool) (fou
 
 // causes returns what stands in the way whether or not anybody is harmed yet.
 func (f *facts) causes(s sales) *problems {
-	all := problemsOf(slices.Concat(f.outages(s), f.idleDaemon(s), f.rebuildsFirst(f.openTasks()), f.lossOfCommits(), f.warnings(s)))
+	all := problemsOf(slices.Concat(f.outages(s), f.idleDaemon(s), importsFirst(f.rebuildsFirst(f.openTasks())), f.lossOfCommits(), f.warnings(s)))
 	for _, live := range append(f.haltsWithoutTask(), s.problems...) {
 		// The task knows more. Above all, nobody should resume a sale that is paused for a repair.
 		task := all.first(live.version, func(task Problem) bool {
@@ -351,26 +351,29 @@ func (f *facts) chosenIdleness() (all []Problem) {
 type catalogued struct {
 	kind   string
 	about  texts.About
-	paused bool
+	paused bool // or closed
+	closed bool // so that the task can only be accepted, which is its last step
 }
 
 // include prefers the sales that still have to be paused, since one command may not reach them all.
 func (c *catalogued) include(other catalogued) {
 	switch {
-	case c.paused == other.paused:
+	case c.paused == other.paused && c.closed == other.closed:
 		c.about = c.about.Including(other.about)
-	case c.paused:
+	case c.paused && !other.closed:
 		*c = other
 	}
 }
 
-// step skips a first step that would pause an already paused sale.
+// step skips a first step that would pause a sale that is already paused or closed.
 func (c *catalogued) step() texts.Text {
 	steps := texts.Kind(c.kind, c.about).Steps
 
 	switch {
 	case !c.paused:
 		return steps[0]
+	case c.closed:
+		return steps[len(steps)-1]
 	case c.about.Task != "" && len(steps) > 1:
 		return steps[1]
 	default:
@@ -396,7 +399,7 @@ func ofKind(id string, about texts.About, paused bool) Problem {
 func outlineOfKind(id string, about texts.About, paused bool) Problem {
 	e := texts.Outline(id, about)
 	p := Problem{Title: e.Title, rank: rankOf(e.Risk), notifies: atOnce, kind: id, cause: about.Cause, scope: about.Scope, risk: e.Risk, needsPause: e.PauseStep > 0}
-	p.advice = catalogued{id, about, paused && e.PauseStep == 1}
+	p.advice = catalogued{kind: id, about: about, paused: paused && e.PauseStep == 1}
 	switch traits := taskkind.OfTask(id, about.Cause); {
 	case traits.Halts():
 		p.rank = min(p.rank, rankHalt)
@@ -411,21 +414,22 @@ func outlineOfKind(id string, about texts.About, paused bool) Problem {
 // openTasks leaves one problem of the tasks that an outage of RocketMQ opens: the outage itself while it lasts, and
 // afterwards the oldest task of blocked sends.
 func (f *facts) openTasks() (all []Problem) {
-	paused, blocked := map[string]bool{}, false
+	states := map[string]string{}
+	blocked := false
 	phases := f.phases()
 	places := map[reservation.VersionID][]int{}
 	for i, s := range f.Scopes {
 		places[s.Scope.VersionID()] = append(places[s.Scope.VersionID()], i)
-		if string(f.Snapshots[i].State) == reservation.ScopePaused {
-			paused[s.Scope.Tag()] = true
-		}
+		states[s.Scope.Tag()] = string(f.Snapshots[i].State)
 	}
 	for _, t := range inTurn(f.tasks) {
 		if f.RocketMQErr != nil && ofBrokers(t.Kind) || blocked && t.Kind == reservation.TaskSendBlocked {
 			continue
 		}
 		about := t.About()
-		p := outlineOfKind(t.Kind, about, paused[t.Scope])
+		closed := states[t.Scope] == reservation.ScopeClosed
+		p := outlineOfKind(t.Kind, about, closed || states[t.Scope] == reservation.ScopePaused)
+		p.advice.closed = closed && p.advice.paused && taskkind.OfTask(t.Kind, t.Cause).Accept == taskkind.OnceClosed
 		p.Path, p.Command, p.task, p.count = "/tasks/"+about.Task, "reconciler task show "+about.Task, t.ID, max(t.Count, 1)
 		if scope, err := reservation.ParseTag(t.Scope); err == nil {
 			p.version = scope.VersionID()

@@ -93,6 +93,23 @@ func TestOnlyAPauseThatNobodyChoseIsAnIncident(t *testing.T) {
 	}
 }
 
+func TestAVersionThatRedisHasLostWithItsRollIsRebuilt(t *testing.T) {
+	f := healthy()
+	f.pauses = map[reservation.Scope]pgstore.Pauses{}
+	f.rolls = map[reservation.VersionID]unfinishedRoll{}
+	for i := range f.Scopes {
+		f.Scopes[i].Moved = true
+	}
+	f.roll(lua.StateClosed, false, 0)
+
+	f.addBucket("s", 2, 0)
+	f.Snapshots[2].State = ""
+
+	if next := f.summary().Next.Detail.EN; !strings.Contains(next, "task approve --kind config_missing") {
+		t.Error(next)
+	}
+}
+
 func TestTheAdvisedPauseIsNoNewTrouble(t *testing.T) {
 	for _, entry := range texts.Kinds() {
 		kind, cause, _ := strings.Cut(entry, "/")

@@ -156,6 +156,9 @@ func (f *facts) faultOf(b stores.LiveBucket) Problem {
 	if unopened {
 		return uncompleted("resume", b.Scope)
 	}
+	if b.Availability() == stores.NotCurrent && b.Current < b.Scope.Version && !b.Redis.Configured() {
+		return faultInKeys(b) // Redis has lost the roll or round that opened it
+	}
 	if p := f.stoppedByRoll(b); !p.Title.IsZero() {
 		return p
 	}
@@ -235,6 +238,22 @@ func (f *facts) rebuildsFirst(tasks []Problem) []Problem {
 			tasks[i].rank = rankRest
 		}
 	}
+	return tasks
+}
+
+// importsFirst puts the sales that a failover has lost from the registry ahead of its halt, which lasts until they are imported.
+func importsFirst(tasks []Problem) []Problem {
+	halted := slices.ContainsFunc(tasks, func(p Problem) bool {
+		return p.kind == reservation.TaskPostgresChanged && p.cause != pgauthority.CauseOtherServer
+	})
+
+	for i, p := range tasks {
+		lost := p.cause == reservation.CauseOnSale || p.cause == reservation.CauseRegistrationLost
+		if halted && lost && p.kind == reservation.TaskUnregisteredScope {
+			tasks[i].rank = rankDaemon
+		}
+	}
+
 	return tasks
 }
 

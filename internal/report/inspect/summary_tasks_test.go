@@ -8,6 +8,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -48,6 +49,43 @@ func TestABacklogBehindAHaltNotifiesOnlyIfItStandsStill(t *testing.T) {
 		f.addWait(worker.WaitQueued, "", time.Hour, group)
 		if got := f.summary().Troubles(); len(got) != want {
 			t.Errorf("%+v: %+v, want %d", group, got, want)
+		}
+	}
+}
+
+func TestTheNextStepNeverPausesAClosedBucket(t *testing.T) {
+	for task, want := range map[string]string{
+		"count_drift/held_units_for_sale": "--action accept",
+		"count_drift/beside_deficit":      "--action accept",
+		"invariant_broken":                "--action accept",
+		"allocation_mismatch":             "--action accept",
+		"oversold":                        "find more stock",
+	} {
+		f := healthy()
+		f.Scopes[0].State = reservation.ScopeClosed
+		f.Snapshots[0].State = lua.StateClosed
+
+		kind, cause, _ := strings.Cut(task, "/")
+		f.addTask(kind, cause, 1)
+
+		if next := f.summary().Next.Detail.EN; !strings.Contains(next, want) {
+			t.Errorf("%s: %s", task, next)
+		}
+	}
+}
+
+// The failover has lost a roll, so the job refence cannot succeed.
+func TestALostVersionIsImportedBeforeAnybodyWaitsForItsHalt(t *testing.T) {
+	for _, cause := range []string{reservation.CauseOnSale, reservation.CauseRegistrationLost} {
+		f := healthy()
+		f.addTask(reservation.TaskPostgresChanged, "timeline_changed", 1)
+		f.tasks[0].Scope = ""
+
+		f.addTask(reservation.TaskUnregisteredScope, cause, 1)
+		f.tasks[1].Scope = reservation.Scope{ActivityID: "a", SKUID: "s", Version: 2}.Tag()
+
+		if next := f.summary().Next.Detail.EN; !strings.Contains(next, "scope import") {
+			t.Errorf("%s: %s", cause, next)
 		}
 	}
 }

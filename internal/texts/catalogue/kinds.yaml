@@ -619,6 +619,10 @@ count_drift/beside_deficit:
       zh: 把腾出的库存分给这些订单：执行 `reconciler reconcile {bucket} --deep --repair`，并批准 `order_after_release` 任务（如有）。
     - en: 'Only then resume the sale: `reconciler scope resume {bucket}`.'
       zh: 之后再恢复秒杀：`reconciler scope resume {bucket}`。
+    - en: >-
+        If the bucket is closed, this can no longer be repaired. Accept the difference instead: `reconciler task approve {task}
+        --action accept --reason "why"`.
+      zh: 如果该桶已关闭，则无法再修复，记录下来即可：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: Waiting is safe, but handle this task before you cancel any order as out of stock.
     zh: 可以等，但请先处理本任务，再因缺货取消订单。
