@@ -10,9 +10,9 @@ import (
 )
 
 // LostAdjustments returns the stock adjustments that Redis has applied and a failover or restore of PostgreSQL has removed
-// from the journal. It returns none unless the buckets have a surplus that they explain exactly.
+// from the journal. It returns none unless they explain the buckets' difference from the journal exactly.
 func (rd *Reader) LostAdjustments(ctx context.Context, books transfer.Books) ([]transfer.Transfer, error) {
-	if usable := books.Check() == nil; !usable || books.Difference() <= 0 {
+	if usable := books.Check() == nil; !usable || books.Difference() == 0 {
 		return nil, nil // the caller reports unusable books
 	}
 
@@ -26,9 +26,9 @@ func (rd *Reader) LostAdjustments(ctx context.Context, books transfer.Books) ([]
 	return lostAdjustments(books.Version, applied, books.Difference()), err
 }
 
-// lostAdjustments picks the newest adjustments without a journal row that add up to the surplus. Older ones may be obsolete,
+// lostAdjustments picks the newest adjustments without a journal row that add up to the difference. Older ones may be obsolete,
 // because a recount or an import has replaced the stock since.
-func lostAdjustments(v transfer.Version, applied []transfer.Transfer, surplus int64) []transfer.Transfer {
+func lostAdjustments(v transfer.Version, applied []transfer.Transfer, difference int64) []transfer.Transfer {
 	journalled := map[string]bool{}
 	for _, t := range v.Transfers {
 		journalled[t.ID] = true
@@ -38,7 +38,7 @@ func lostAdjustments(v transfer.Version, applied []transfer.Transfer, surplus in
 	slices.SortFunc(rows, func(x, y transfer.Transfer) int { return strings.Compare(x.ID, y.ID) }) // ids sort by time
 
 	for ; len(rows) > 0; rows = rows[1:] {
-		if transfer.Supplied(rows) == surplus {
+		if transfer.Supplied(rows) == difference {
 			return rows
 		}
 	}

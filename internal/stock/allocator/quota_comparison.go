@@ -11,9 +11,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// A failover or restore of PostgreSQL can take stock adjustments out of the journal. A lost withdrawal or withholding leaves
-// Redis with fewer units than the quota, which refuses nobody. After a lost addition, PostgreSQL would refuse buyers whom
-// Redis has rightly admitted. So the quota is enforced only once the journal is known to have all of Redis's units.
+// A failover or restore of PostgreSQL can take stock adjustments out of the journal. Until they are booked again, the books do
+// not add up, and the stock rule moves nothing. After a lost addition, PostgreSQL would also refuse buyers whom Redis has
+// rightly admitted. So the quota is enforced only once the journal is known to have all of Redis's units.
 
 // CompareQuotas compares the journal of each live version with Redis, except the imported ones, which have no quota.
 func (k *Keeper) CompareQuotas(ctx context.Context) error {
@@ -52,10 +52,10 @@ func (k *Keeper) compareQuotas(ctx context.Context, versions []reservation.Versi
 	var known, unknown []reservation.VersionID
 
 	for v, books := range all {
-		switch covered, err := k.coverRedis(ctx, books); {
+		switch booked, err := k.bookAgain(ctx, books); {
 		case err != nil:
 			return fmt.Errorf("compare the quota of %s with Redis: %w", v, err)
-		case covered:
+		case booked, books.Check() == nil && books.Difference() <= 0:
 			known = append(known, v)
 		default:
 			unknown = append(unknown, v)
@@ -65,12 +65,8 @@ func (k *Keeper) compareQuotas(ctx context.Context, versions []reservation.Versi
 	return errors.Join(k.postgres.MarkQuotasUnknown(ctx, unknown, true), k.postgres.MarkQuotasUnknown(ctx, known, false))
 }
 
-// coverRedis books the adjustments that the journal has lost, and reports whether it now has all of Redis's units.
-func (k *Keeper) coverRedis(ctx context.Context, books transfer.Books) (covered bool, _ error) {
-	if readable := books.Check() == nil; !readable || books.Difference() <= 0 {
-		return readable, nil
-	}
-
+// bookAgain books the adjustments that the journal has lost, and reports whether there were any that it could book.
+func (k *Keeper) bookAgain(ctx context.Context, books transfer.Books) (booked bool, _ error) {
 	lost, err := k.LostAdjustments(ctx, books)
 	if err != nil || len(lost) == 0 {
 		return false, nil //nolint:nilerr // a damaged bucket must not keep the orders of all sales waiting

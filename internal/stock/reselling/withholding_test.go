@@ -60,6 +60,21 @@ func TestTheGoodsOfLostOrdersStayOffSale(t *testing.T) {
 	s.want(s.twice(), "returned=5", 7)
 }
 
+// Beside regular orders the daemon withholds every few seconds, so a PostgreSQL failover is likely to lose such an entry.
+func TestALostWithholdingIsBookedAgain(t *testing.T) {
+	s := newWarehouse(t, 20, 20, freeColumn)
+	s.orderRegularly(6)
+	s.want(s.twice(), "", 14)
+
+	s.sql(`BEGIN; SET LOCAL session_replication_role = replica; DELETE FROM seckill.stock_supply; UPDATE seckill.scope SET withdrawn = 0; COMMIT`)
+	s.must(s.keeper().CompareQuotas(t.Context()))
+	s.equal("the journal", s.adjustments(), "withheld -6")
+	s.wantClean()
+
+	s.sql(`UPDATE shop.warehouse SET goods = goods + 4`)
+	s.want(s.twice(), "", 18)
+}
+
 func TestARefundedOrderKeepsItsUnitUntilTheRestock(t *testing.T) {
 	s := newSelling(t, 4)
 	buyers := s.sell(4)

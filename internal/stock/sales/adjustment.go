@@ -114,7 +114,7 @@ func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, e
 	if result.Repeated = len(result.Rows) > 0; result.Repeated {
 		return result, errors.Join(s.matches(result.Rows), books.Check())
 	}
-	if s.Units > 0 {
+	if s.Units > 0 && books.Difference() > 0 {
 		lost, err := m.allocator.LostAdjustments(ctx, books)
 		if err != nil {
 			return Adjusted{}, err
