@@ -3,6 +3,7 @@ package reconcilerun
 import (
 	"context"
 	"maps"
+	"math/bits"
 	"slices"
 	"sync"
 
@@ -13,9 +14,9 @@ import (
 // oversizedNodes are the replaced nodes whose reservations a quick run could not compare in its time. Every later one
 // would fail likewise, so they wait for a deep run.
 type oversizedNodes struct {
-	mu    sync.Mutex
-	nodes redisstore.NodeIdentities
-	owed  bool // their deep run could not read everything
+	mu        sync.Mutex
+	nodes     redisstore.NodeIdentities
+	quickRuns uint // the complete ones, since a node was added
 }
 
 func (o *oversizedNodes) add(nodes redisstore.NodeIdentities) {
@@ -26,32 +27,30 @@ func (o *oversizedNodes) add(nodes redisstore.NodeIdentities) {
 		o.nodes = redisstore.NodeIdentities{}
 	}
 	maps.Copy(o.nodes, nodes)
+	o.quickRuns = 0
 }
 
-func (o *oversizedNodes) removeFrom(nodes redisstore.NodeIdentities) {
+// removeFrom takes them out of the replaced nodes, and forgets those that are no longer among them.
+func (o *oversizedNodes) removeFrom(replaced redisstore.NodeIdentities) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 
-	maps.DeleteFunc(nodes, func(node int64, identity string) bool { return o.nodes[node] == identity })
+	maps.DeleteFunc(o.nodes, func(node int64, identity string) bool { return replaced[node] != identity })
+	maps.DeleteFunc(replaced, func(node int64, identity string) bool { return o.nodes[node] == identity })
 }
 
-// needAnotherDeepRun reports whether the nodes' deep run failed for a cause that is over, such as a lost bucket.
+// needAnotherDeepRun reports whether to ask again, because their deep run may have stepped aside or met a lost bucket.
+// It may also fail every time, so only the 1st, 2nd, 4th, 8th and so on of the complete quick runs ask.
 func (o *oversizedNodes) needAnotherDeepRun(report *reconcile.Report) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 
-	switch {
-	case report.Mode == reconcile.ModeDeep && report.Complete():
-		o.nodes = nil
-		o.owed = false
-	case report.Mode == reconcile.ModeDeep:
-		o.owed = len(o.nodes) > 0
-	case o.owed && report.Complete():
-		o.owed = false
-		return true
+	if len(o.nodes) == 0 || report.Mode != reconcile.ModeQuick || !report.Complete() {
+		return false
 	}
+	o.quickRuns++
 
-	return false
+	return bits.OnesCount(o.quickRuns) == 1
 }
 
 // replacedNodes returns the Redis nodes that have restarted or been replaced since their last reconciliation, if this
