@@ -113,10 +113,12 @@ func TestASmallFirstBatchDoesNotHideASlowService(t *testing.T) {
 
 func TestAHoldInMidPassIsNoFailure(t *testing.T) {
 	tally := walkBatches(t.Context(), nil, func(_ context.Context, _ []reservation.Page, tally *worker.Tally) {
-		tally.Failed(fmt.Errorf("release: %w", worker.ErrHeldMeanwhile))
+		waits := []worker.Case{{Action: reservation.Action{Verb: reservation.VerbWait}}}
+		refusal := reservation.Applied{Result: reservation.Failed, Err: fmt.Errorf("not sent: %w", worker.ErrHeldMeanwhile)}
+		new(worker.Actor).Record(t.Context(), waits, [][]reservation.Applied{{refusal}}, tally)
 	})
 
-	if tally.Err() != nil || tally.Complete {
-		t.Errorf("error %v, complete %v; want an incomplete pass without an error", tally.Err(), tally.Complete)
+	if tally.Err() != nil || tally.Complete || len(tally.Done) > 0 {
+		t.Errorf("error %v, complete %v, counts %v; want only an incomplete pass", tally.Err(), tally.Complete, tally.Done)
 	}
 }
