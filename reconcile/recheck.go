@@ -23,7 +23,24 @@ func (c reconciliation) mayWait(ref reservation.Ref) bool {
 		return row.Reservation().VersionID() == version && row.Postgres != nil && row.Postgres.Cancelled > 0
 	}
 
-	return c.paidLate[ref] || (c.oversaleOf(version) == nil && slices.ContainsFunc(c.report.Scopes, hasCancelled))
+	return c.paidLate[ref] || (c.onlyLatePaymentsExceed(version) && slices.ContainsFunc(c.report.Scopes, hasCancelled))
+}
+
+// onlyLatePaymentsExceed reports whether the version's other orders are within its quota.
+func (c reconciliation) onlyLatePaymentsExceed(version reservation.VersionID) bool {
+	oversale := c.oversaleOf(version)
+	if oversale == nil {
+		return true
+	}
+
+	excess := oversale.affected()
+	for ref := range c.paidLate {
+		if ref.Scope.VersionID() == version {
+			excess--
+		}
+	}
+
+	return excess <= 0
 }
 
 // recheck is the last step of a run. Counts and members are read seconds apart, and an order that gets its unit in

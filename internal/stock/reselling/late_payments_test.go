@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/stock/reconcilerun"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -20,26 +21,69 @@ func resold(t *testing.T) *sale {
 
 func (s *sale) routineRepair() *reconcile.Report {
 	s.t.Helper()
-	return s.compare(reconcile.Options{AwaitLatePayments: true, Repair: &reconcile.RepairOptions{Actor: "test", Approve: func(int) bool { return true }}})
+	return s.compare(reconcile.Options{
+		AwaitLatePayments: reconcilerun.Options(s.settings, reservation.Selection{}, false).AwaitLatePayments,
+		Repair:            &reconcile.RepairOptions{Actor: "test", Approve: func(int) bool { return true }},
+	})
 }
 
-// A failover loses eve's purchase, so joe gets her unit. The quota admits him, because ann has cancelled.
+// In this sale a failover has lost eve's purchase, so joe has her unit. The quota has admitted him, because ann has cancelled.
+func admittedInACancelledOrdersPlace(t *testing.T) *sale {
+	t.Helper()
+	s := newSelling(t, 4)
+	for _, name := range []string{"ann", "bob", "tim"} {
+		s.buy(s.scope, name)
+	}
+
+	promote := s.replica("tim")
+	s.buy(s.scope, "eve")
+	promote()
+	keys := reservation.DefaultKeyspace
+	s.do("del", keys.Reservation(s.scope, "eve"), keys.User(s.scope, "eve"), keys.Request(s.scope, "eve"))
+
+	s.cancel("ann")
+	s.buy(s.scope, "joe")
+
+	return s
+}
+
+func TestWithoutResellingAHoldBlocksNoReturns(t *testing.T) {
+	s := admittedInACancelledOrdersPlace(t)
+	s.settings.Returns.Enabled = false
+	s.routineRepair()
+
+	s.sql(`UPDATE seckill.scope SET held_by = 'ann', held_reason = 'test', held_at = now()`)
+	s.want(s.twice(), "", 0)
+}
+
+func TestALatePaymentBeyondTheQuotaLeavesOtherOrdersTheirTime(t *testing.T) {
+	s := newSelling(t, 3)
+	s.sql(`UPDATE shop.stock SET total = 10`)
+	for _, name := range []string{"ann", "bob", "eve"} {
+		s.buy(s.scope, name)
+	}
+	s.cancel("ann")
+	s.want(s.twice(), "returned=1", 1)
+
+	promote := s.replica("bob")
+	s.buy(s.scope, "tim")
+	promote()
+	keys := reservation.DefaultKeyspace
+	s.do("del", keys.Reservation(s.scope, "tim"), keys.User(s.scope, "tim"), keys.Request(s.scope, "tim"))
+
+	s.cancel("bob")
+	s.buy(s.scope, "joe")
+	s.pay("ann")
+
+	s.routineRepair()
+	s.equal("the orders that status names", s.longWaits(), []int{0, 0})
+}
+
 func TestAnOrderWithinTheQuotaGetsACancelledOrdersUnitQuietly(t *testing.T) {
 	for _, resells := range []bool{false, true} {
 		t.Run(fmt.Sprint("resells=", resells), func(t *testing.T) {
-			s := newSelling(t, 4)
+			s := admittedInACancelledOrdersPlace(t)
 			s.settings.Returns.Enabled = resells
-			for _, name := range []string{"ann", "bob", "tim"} {
-				s.buy(s.scope, name)
-			}
-
-			promote := s.replica("tim")
-			s.buy(s.scope, "eve")
-			promote()
-			keys := reservation.DefaultKeyspace
-			s.do("del", keys.Reservation(s.scope, "eve"), keys.User(s.scope, "eve"), keys.Request(s.scope, "eve"))
-			s.cancel("ann")
-			s.buy(s.scope, "joe")
 
 			s.equal("while eve waits", s.routineRepair().Verdict, reconcile.VerdictConsistent)
 			s.equal("the orders that status names", s.longWaits(), []int{0, 0})

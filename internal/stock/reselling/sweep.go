@@ -71,8 +71,11 @@ func (s *sweep) run(ctx context.Context) {
 		return
 	}
 
-	if s.whole && s.resells {
+	switch {
+	case s.whole && s.resells:
 		s.fail(s.serveLatePayments(ctx, versions))
+	case s.whole && len(s.awaited) > 0:
+		s.fail(s.keeper.Serve(ctx, idsOfVersions(versions)))
 	}
 	if s.whole {
 		s.fail(s.reviewStocks(ctx, slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return !v.sells() })))
@@ -149,7 +152,7 @@ func (s *sweep) fail(err error) { s.out.Err = cmp.Or(s.out.Err, err) }
 // wait reports cancelled orders that keep their units for now.
 func (s *sweep) wait(reason Reason, detail string, members ...reservation.Member) {
 	for _, m := range members {
-		if s.closed[m.Scope] && reason != ReasonGrace && reason != ReasonStatusLags {
+		if (s.closed[m.Scope] || !s.resells) && reason != ReasonGrace && reason != ReasonStatusLags {
 			continue // no buyer misses this unit, and an order that does is reported as a deficit
 		}
 		s.out.Waiting = appendWait(s.out.Waiting, m, reason, detail)

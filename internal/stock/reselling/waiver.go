@@ -60,7 +60,7 @@ func (s *sweep) readRestocks(ctx context.Context, id reservation.VersionID, v le
 	fall, known := v.Tally().FallSince(before)
 
 	if v.Row.FreeOnly {
-		// Wrongly inactive orders find only as much room as the surplus had before them, and the others look like a shortage.
+		// Wrongly inactive orders find only as much room as the surplus had before them, or a later delivery makes.
 		// Regular orders lower the tally too, so a fall proves nothing.
 		earlierSurplus := v.Surplus() + fall
 		if (known && (fall == 0 || v.Few(earlierSurplus))) || (v.Surplus() <= 0 && v.Few(v.Shortage())) {
