@@ -16,7 +16,7 @@ import (
 //
 // If 60 of 100 orders are cancelled and restocked, active orders + free goes from 100 + 400 to 40 + 460. With a wrong view it
 // falls to 40 + 400. Without an earlier value, the limit holds. Units sold outside the sale count as a counter's rise if they
-// fall into the same pass as cancellations, so a row with regular orders should show only free.
+// fall into the same pass as cancellations, so a row with regular orders should show free.
 type restocks int
 
 const (
@@ -77,6 +77,9 @@ func (s *sweep) readRestocks(ctx context.Context, id reservation.VersionID, v le
 
 	if v.Few(fall) {
 		return restocksProven, nil
+	}
+	if v.Row.HasFree { // that column is for rows whose counter regular orders raise too
+		return restocksUnproven, nil
 	}
 	return restocksMissing, nil
 }

@@ -252,6 +252,16 @@ func TestACounterThatIgnoresCancellationsHaltsTheirReturns(t *testing.T) {
 	s.equal("the tasks at last", s.openTasks(), "")
 }
 
+func TestRegularOrdersHaltNoReturnsIfTheViewShowsFreeBesideItsCounter(t *testing.T) {
+	s := newWarehouse(t, 24, 500, counterColumns+", "+freeColumn)
+	buyers := s.sell(24)
+
+	s.cancel(buyers[:5]...)
+	s.sql(`UPDATE shop.warehouse SET regular = 30`)
+	s.want(s.twice(), "returned=5", 5)
+	s.equal("the tasks", s.openTasks(), "")
+}
+
 func TestMendingTheViewEndsTheHaltWithoutAReturn(t *testing.T) {
 	s, buyers := besideASurplus(t)
 	s.view("activity_version", "false")
