@@ -1004,8 +1004,8 @@
 
 - name: waive max_return although the tally has fallen
   file: internal/stock/reselling/waiver.go
-  find: "known && fall == 0"
-  replace: "known"
+  find: "fall == 0 ||"
+  replace: "true ||"
   package: internal/stock/reselling
   test: TestTheTallyTellsRestocksFromAWrongView
 
