@@ -156,6 +156,7 @@ func addBucket(o *Offer, scope reservation.Scope, s *ScopeReading, orders OrderC
 		o.Unsteady = o.Unsteady || s.Moved
 	} else {
 		o.Idle, o.Holding = o.Idle+max(s.Deviation(), 0), o.Holding+holding
+		o.MayBeLost = o.MayBeLost || (s.Version.Unreconciled && s.Deviation() > 0)
 	}
 	return BucketCount{
 		Lacking: max(-s.Hi, 0), LackingAtMost: max(-s.Lo, 0), Coming: undecided + holding, Unheld: arrived - active - holding - max(s.Accepted, 0),

@@ -45,7 +45,8 @@ type Version struct {
 	Unasked  int64 // the part of them that no operator has agreed to
 	Revision int64 // counts the changes of both
 
-	LostOrders int64 // those that its open order_created_without_order tasks count
+	LostOrders   int64 // those that its open order_created_without_order tasks count
+	Unreconciled bool  // PostgreSQL has changed since the last finished reconciliation began
 
 	Successor int64  // the version that a roll has begun after it; 0: none
 	Kept      *int64 // the units that the roll left with it; nil until the successor has the others

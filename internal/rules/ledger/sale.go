@@ -9,6 +9,8 @@ type Sale struct {
 	Idle int64
 	// Lost is the idle units whose orders PostgreSQL has lost. Their deductions are lost too, so the row shows their goods as free.
 	Lost int64
+	// MayBeLost means that orders have vanished, and that no reconciliation has looked for lost ones since PostgreSQL changed.
+	MayBeLost bool
 	// Unsteady means that a bucket changed while it was read, so that Idle may be too high.
 	Unsteady bool
 }
@@ -42,7 +44,7 @@ func (s Sale) Move(gap int64, resells bool) Move {
 	switch {
 	case gap <= 0:
 		return Move{Withhold: -gap}
-	case s.Unsteady:
+	case s.Unsteady, s.MayBeLost:
 		return Move{}
 	}
 

@@ -50,7 +50,11 @@ func TestTheGoodsOfLostOrdersStayOffSale(t *testing.T) {
 
 	s.unguarded(`DELETE FROM seckill.reservation_claim WHERE reservation_id IN ('` + strings.Join(buyers[:3], "', '") + `')`)
 	s.sql(`WITH lost AS (DELETE FROM shop.orders WHERE order_id = ANY ($1)) UPDATE shop.stock SET sold = sold - 3`, buyers[:3])
+	s.sql(`INSERT INTO seckill.manual_task (kind, cause, count, state) VALUES ('postgres_changed', 'timeline_changed', 1, 'resolved')`)
+	s.want(s.twice(), "", 4) // before a reconciliation has found them
+
 	s.must(s.postgres.ReportTasks(t.Context(), s.compare(reconcile.Options{Deep: true}).Tasks(nil)))
+	s.sql(`INSERT INTO seckill.reconcile_run (run_id, mode, started_at, started_by, verdict) VALUES ('r', 'deep', now(), 'test', 'drift')`)
 	s.want(s.twice(), "", 4)
 
 	s.orderRegularly(2)

@@ -164,6 +164,10 @@ const lostOrdersOfBucket = `(SELECT coalesce(sum(count), 0)::bigint FROM seckill
 	WHERE kind = '` + reconcile.CheckOrderCreatedWithoutOrder + `' AND state IN ('open', 'approved')
 	  AND scope = 'a:' || s.activity_id || ':s:' || s.sku_id || ':v:' || s.activity_version || ':b:' || s.bucket_id)`
 
+// changedSinceReconciliation asks whether PostgreSQL has failed over or been restored since the last finished reconciliation began.
+const changedSinceReconciliation = `EXISTS (SELECT FROM seckill.manual_task WHERE scope = '' AND kind = '` + reservation.TaskPostgresChanged + `'
+	AND first_seen_at > coalesce((SELECT max(started_at) FROM seckill.reconcile_run WHERE verdict IS NOT NULL), '-infinity'))`
+
 // newestFirst is the versions n, with the condition of the index that has each activity's newest at one end.
 const newestFirst = `seckill.scope_allocation AS n WHERE n.total >= 0`
 
@@ -208,7 +212,7 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]s
 		SELECT EXISTS (SELECT FROM seckill.accepted_difference),
 		       k.activity_id, k.sku_id, k.newest, k.since, s.activity_version, s.allocated, s.buckets, s.starts_at, s.ends_at,
 		       s.imported, s.withheld, least(s.taken_unasked, greatest(s.withheld, 0)), s.bookings, s.next, s.kept, s.served_earlier,
-		       `+lostOrdersOfBucket+`, `+bucketColumns+`
+		       `+lostOrdersOfBucket+`, `+changedSinceReconciliation+`, `+bucketColumns+`
 		FROM chosen AS k CROSS JOIN LATERAL (
 			SELECT s.*, coalesce(a.allocated, a.total) AS allocated, a.buckets, `+withheldOfVersion+` AS withheld, a.taken_unasked, a.bookings,
 			       coalesce(a.successor, 0) AS next, `+keptByRoll+` AS kept, `+rowServedEarlier+` AS served_earlier
@@ -228,7 +232,7 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]s
 	var b reservation.Bucket
 	_, err = pgx.ForEachRow(rows, []any{
 		&anyAccepted, &sku.ActivityID, &sku.SKUID, &sku.Newest, &since, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt,
-		&v.Imported, &v.Withheld, &v.Unasked, &v.Revision, &v.Successor, &v.Kept, &v.RowServedEarlier, &lostOrders,
+		&v.Imported, &v.Withheld, &v.Unasked, &v.Revision, &v.Successor, &v.Kept, &v.RowServedEarlier, &lostOrders, &v.Unreconciled,
 		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied,
 	}, func() error {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != sku.ActivityID || skus[n-1].SKUID != sku.SKUID {
