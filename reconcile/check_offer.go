@@ -64,8 +64,11 @@ func (k *skuReading) shortage(at *scopeReading, o stockcount.Offer) contradictio
 	c := offerContradiction(at, o, lacking)
 	c.cause = CauseShopHasFewer
 	c.message = fmt.Sprintf("Redis offers %d units that the shop lacks: %s", lacking, describeStock(o))
-	if o.Offered() <= o.Free()-o.Lost {
+	switch {
+	case o.Offered() <= o.Free()-o.Lost:
 		c.message = fmt.Sprintf("Redis offers %d units beyond the quota of %d, which has %d active orders", lacking, o.Quota, o.Standing())
+	case o.Lost > 0:
+		c.message += fmt.Sprintf("; %d of its free units are kept for orders that PostgreSQL has lost", o.Lost)
 	}
 
 	if o.Unknown > 0 || !o.MayWithhold(lacking, k.followsDown) {

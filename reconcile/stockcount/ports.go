@@ -45,7 +45,7 @@ type Version struct {
 	Unasked  int64 // the part of them that no operator has agreed to
 	Revision int64 // counts the changes of both
 
-	LostOrders   int64 // those that its open order_created_without_order tasks count
+	LostOrders   int64 // those that await an operator, or the consumer after an approved resend
 	Unreconciled bool  // PostgreSQL has changed since the last finished reconciliation began
 
 	Successor int64  // the version that a roll has begun after it; 0: none

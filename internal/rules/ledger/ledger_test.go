@@ -120,6 +120,16 @@ func TestAMoveClosesTheLastingPartOfTheGap(t *testing.T) {
 	}
 }
 
+// PostgreSQL has lost 6 orders with their deductions, and Redis offers the other 4 of 10 units.
+func TestLostOrdersKeepTheirGoods(t *testing.T) {
+	t.Parallel()
+
+	for free, want := range map[int64]ledger.Move{12: {}, 10: {}, 9: {Withhold: 1}, 6: {Withhold: 4}, 2: {Withhold: 4}} {
+		sale := ledger.Sale{Version: version(10, 0, ledger.FreeRow(free)), Idle: 6, Lost: 6}
+		equal(t, "the move", sale.Move(sale.Gap(), true), want)
+	}
+}
+
 // A closed bucket has 6 of 10 units.
 func TestIdleUnitsAreNeitherOfferedNorReplaced(t *testing.T) {
 	t.Parallel()

@@ -62,6 +62,12 @@ func TestTheGoodsOfLostOrdersStayOffSale(t *testing.T) {
 
 	s.cancel(buyers[3:8]...)
 	s.want(s.twice(), "returned=5", 7)
+
+	s.sql(`INSERT INTO seckill.audit_log (actor, action, scope, subject, detail)
+		SELECT 'test', 'repair_started', scope, unnest($1::text[]), jsonb_build_object('kind', kind, 'action', 'resend')
+		FROM seckill.manual_task WHERE kind = 'order_created_without_order'`, buyers[:3])
+	s.sql(`UPDATE seckill.manual_task SET state = 'resolved' WHERE kind = 'order_created_without_order'`)
+	s.want(s.twice(), "", 7) // while their resent messages wait for the consumer
 }
 
 // Beside regular orders the daemon withholds every few seconds, so a PostgreSQL failover is likely to lose such an entry.
