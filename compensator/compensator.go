@@ -68,8 +68,8 @@ func (c *Compensator) Settle(ctx context.Context, cases []worker.Case, tally *wo
 	}
 }
 
-// take leaves out the cases that another call is settling. The fencer and [Compensator.Pass] walk the same index, and a
-// second release of a reservation, though harmless, costs Redis four times as much as the first.
+// take leaves out the cases that another call is settling. A second release of a reservation, though harmless, costs
+// Redis four times as much as the first.
 func (c *Compensator) take(cases []worker.Case) (taken []worker.Case, done func()) {
 	var refs []reservation.Ref
 	taken = slices.DeleteFunc(slices.Clone(cases), func(k worker.Case) bool {
@@ -85,6 +85,12 @@ func (c *Compensator) take(cases []worker.Case) (taken []worker.Case, done func(
 			c.settling.Delete(ref)
 		}
 	}
+}
+
+// Skips is part of [worker.Skipper]. It skips a reservation that is being settled, since its hash is about to change.
+func (c *Compensator) Skips(member reservation.Ref) bool {
+	_, busy := c.settling.Load(member)
+	return busy
 }
 
 // release fences the cases and releases the units of those that won.

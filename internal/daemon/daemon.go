@@ -160,6 +160,7 @@ func (d *Daemon) wireWorkers() {
 		Redis: d.Redis, Postgres: d.Postgres, Messages: d.Evidence, Settings: d.cfg.RocketMQ,
 		Recheck: func() time.Duration { return d.Config().Fencer.Recheck },
 	}
+	fencerRanges := &worker.Ranges{} // The fencer settles all that the compensator would.
 	worker := func(p config.Pass) worker.Worker {
 		return worker.Worker{
 			Actor: actor, Claims: claims, Pager: stores.MeteredPager{Store: d.Redis, Metrics: d.metrics}, Scopes: scopes,
@@ -177,6 +178,8 @@ func (d *Daemon) wireWorkers() {
 		Worker: worker(d.cfg.Fencer.Pass), Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics},
 		Settler: d.compensator, Resender: d.dispatch,
 	}
+	d.fencer.Takes, d.compensator.Leaves = fencerRanges, fencerRanges
+	d.fencer.Skip = d.compensator
 	d.consumerWatch = &consumerwatch.Detector{
 		Redis: d.Redis, Postgres: d.Postgres, Scopes: registry, Fencer: d.fencer, GroupOf: d.Evidence.GroupOf,
 		Limit: func() compensator.MaxRelease { return compensator.MaxRelease(d.Config().Fencer.MaxRelease) },

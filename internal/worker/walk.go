@@ -80,6 +80,8 @@ type Walk struct {
 	Start Starter
 	// FirstBatch, if set, bounds the first batch of each pass.
 	FirstBatch int
+	// Takes, if set, shows the ranges of the running pass. Leaves, if set, are those of another walk, which this one skips.
+	Takes, Leaves *Ranges
 
 	cursors map[reservation.Scope]Cursor
 	turn    int // which scope comes first, when not all fit into a batch
@@ -94,6 +96,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 	handle Handler,
 ) {
 	w.forget(scopes)
+	defer w.Takes.endPass()
 	running := &batches{start: w.Start, tally: tally}
 	defer running.finish()
 	deadline := time.Now().Add(limits.Time)
@@ -127,6 +130,7 @@ func (w *Walk) Each(ctx context.Context, pager Pager, scopes []reservation.Scope
 				continue
 			}
 			until[reply.Scope] = cmp.Or(until[reply.Scope], reply.NowMS)
+			w.Takes.noteRead(reply.Scope, until[reply.Scope])
 			left -= len(reply.Members)
 			w.cursors[reply.Scope] = reply.Next
 			if reply.End {
@@ -167,7 +171,8 @@ func (w *Walk) requests(open []reservation.Scope, batch, pageSize int, until map
 	for left := batch; len(requests) < len(open) && left > 0; left -= share {
 		s := open[len(requests)]
 		requests = append(requests, PageRequest{
-			Scope: s, Index: w.Index, After: w.cursors[s], Limit: min(share, left), UntilMS: until[s], All: w.All, Skip: w.Skip,
+			Scope: s, Index: w.Index, After: w.Leaves.beyond(s, w.cursors[s]), Limit: min(share, left),
+			UntilMS: until[s], All: w.All, Skip: w.Skip,
 		})
 	}
 	return requests

@@ -23,6 +23,9 @@ type Worker struct {
 	Policy       func() reservation.Policy
 	Limits       Limits
 	Start        Starter // nil: one batch after the other
+	// Takes and Leaves divide an index between two workers. See [Walk].
+	Takes, Leaves *Ranges
+	Skip          Skipper // nil: none is left out
 
 	walk Walk
 }
@@ -40,6 +43,7 @@ func (w *Worker) Through(ctx context.Context, index reservation.Index, handle Ha
 		return tally, err
 	}
 	w.walk.Index, w.walk.Held, w.walk.Start = index, w.Scopes.Held, w.Start
+	w.walk.Takes, w.walk.Leaves, w.walk.Skip = w.Takes, w.Leaves, w.Skip
 	if index == reservation.ReservationExpiry {
 		w.walk.FirstBatch = firstReleases
 	}
