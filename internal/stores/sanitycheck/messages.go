@@ -26,7 +26,7 @@ func (c *Checker) checkMessages(ctx context.Context, v reservation.VersionID) (F
 	if seen, err := c.Postgres.MessagesSeen(ctx, v.ActivityID, where); err != nil || seen {
 		return passed, err
 	}
-	f, err := c.judgeSample(ctx, v, wanted{fits: orderedWithoutUs, size: smallSample, least: enough}, func(sample []reservation.Reservation) (Finding, error) {
+	f, err := c.judgeSample(ctx, v, orderedSample(smallSample), func(sample []reservation.Reservation) (Finding, error) {
 		found, absent, err := c.searchMessages(ctx, v, sample)
 		switch {
 		case found:

@@ -12,7 +12,7 @@ import (
 
 // checkOrders guards "there is no order": of the reservations that Redis knows to have one, one has it here.
 func (c *Checker) checkOrders(ctx context.Context, v reservation.VersionID) (Finding, error) {
-	return c.judgeSample(ctx, v, wanted{fits: orderedWithoutUs, size: 1, least: enough}, func(sample []reservation.Reservation) (Finding, error) {
+	return c.judgeSample(ctx, v, orderedSample(1), func(sample []reservation.Reservation) (Finding, error) {
 		records, err := c.Postgres.Records(ctx, idsOf(sample))
 		if err != nil {
 			return Finding{}, err

@@ -36,6 +36,12 @@ type wanted struct {
 	fits  func(reservation.Reservation) bool
 	size  int
 	least int64 // a version that holds fewer reservations is not read
+	// ordered means that only reservations with an order fit. A bucket whose reservations are all undecided is not read.
+	ordered bool
+}
+
+func orderedSample(size int) wanted {
+	return wanted{fits: orderedWithoutUs, ordered: true, size: size, least: enough}
 }
 
 // judgeSample judges the wanted sample of the version, and a large one unless that has passed.
@@ -58,7 +64,7 @@ func (c *Checker) judgeSample(ctx context.Context, v reservation.VersionID, w wa
 // sample returns the wanted number of reservations or some more, the youngest first, or fewer if it finds no more within
 // its bounds. Decided reservations are in no index, so it finds them through the request results. That needs no SCAN.
 func (c *Checker) sample(ctx context.Context, v reservation.VersionID, w wanted) ([]reservation.Reservation, error) {
-	buckets, err := c.fullestBuckets(ctx, v, w.least)
+	buckets, err := c.fullestBuckets(ctx, v, w)
 	if err != nil {
 		return nil, err
 	}
@@ -74,8 +80,8 @@ func (c *Checker) sample(ctx context.Context, v reservation.VersionID, w wanted)
 	return s.found, nil
 }
 
-// fullestBuckets returns the buckets of a version that hold the most reservations, or none if all together hold fewer than least.
-func (c *Checker) fullestBuckets(ctx context.Context, v reservation.VersionID, least int64) ([]reservation.Scope, error) {
+// fullestBuckets returns the buckets of a version that hold the most reservations, or none if all together hold too few.
+func (c *Checker) fullestBuckets(ctx context.Context, v reservation.VersionID, w wanted) ([]reservation.Scope, error) {
 	registered, err := c.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: v.Selection(), Live: true})
 	if err != nil {
 		return nil, err
@@ -88,14 +94,16 @@ func (c *Checker) fullestBuckets(ctx context.Context, v reservation.VersionID, l
 		if snapshot.Unreachable() {
 			unanswered = snapshot.Err
 		} else if snapshot.Err == nil && snapshot.Reserved > 0 {
-			reserved[scopes[i]] = snapshot.Reserved
 			total += snapshot.Reserved
+			if !w.ordered || snapshot.ReservedOrReturned() != snapshot.Expiry {
+				reserved[scopes[i]] = snapshot.Reserved
+			}
 		}
 	}
 	if total == 0 { // otherwise a node that is down must not hold up the buckets of the others
 		return nil, unanswered
 	}
-	if total < least {
+	if total < w.least {
 		return nil, nil
 	}
 	scopes = slices.DeleteFunc(scopes, func(s reservation.Scope) bool { return reserved[s] == 0 })
