@@ -31,7 +31,7 @@ func (s *realShop) measureCampaign() {
 	measure := func(work string, targetSeconds, mostTrips float64, args ...string) {
 		trips, seconds := s.command(append(args, "--activity", activity)...)
 		s.add(result{
-			work: work, unit: "s", value: seconds, aim: bound{atMost: targetSeconds}, want: bound{atMost: 2.5 * targetSeconds}, does: setting,
+			work: work, unit: "s", value: seconds, aim: bound{atMost: targetSeconds}, does: setting,
 			limit: "CPU time of the deep reconciliation, which reads every order and request shard. A roll makes two.",
 		})
 		s.add(result{work: work + ": round trips per SKU", value: trips / skus, want: bound{atMost: mostTrips}})

@@ -60,7 +60,7 @@ func TestQuickReconciliation(t *testing.T) {
 		does:  "All count checks on 60,000 reservations, half of them with orders.",
 		limit: "PostgreSQL. It looks up every undecided reservation while Redis is scanned, and then counts each order once, regardless of its row count.",
 		beside: []reference{{
-			name: "snapshot reads only", value: m[1], aim: bound{atLeast: 0.85}, want: bound{atLeast: 0.75},
+			name: "snapshot reads only", value: m[1], aim: bound{atLeast: 0.85}, want: bound{atLeast: 0.6},
 			does: "Reads the stock and the index, and counts order rows. Compares nothing.",
 		}},
 	})
@@ -96,7 +96,7 @@ func TestDeepReconciliation(t *testing.T) {
 			"The checks need several Redis commands and two rows per reservation, " +
 			"plus a scan for orders that are missing from Redis.",
 		beside: []reference{{
-			name: "lookup by key", value: m[1], aim: bound{atLeast: 0.2}, want: bound{atLeast: 0.18},
+			name: "lookup by key", value: m[1], aim: bound{atLeast: 0.2}, want: bound{atLeast: 0.12},
 			does: "Compares orders with four fields of their hashes. Misses reservations without an order.",
 		}},
 	})

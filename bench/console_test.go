@@ -79,7 +79,7 @@ func (s *shop) measureTimeline(activity string, orders int) {
 	}
 	record(s.t, result{
 		work: "Timeline after a rebuild with " + figure(float64(orders), "orders"), unit: "s", value: quantile(seconds, 0.5), turns: seconds,
-		aim: bound{atMost: 1}, want: bound{atMost: 2.5},
+		aim:   bound{atMost: 1},
 		does:  "The first load of the activity's page, with its 200 SKUs.",
 		limit: "It reads each order, its claim, and the audit entry of its restore.",
 	})

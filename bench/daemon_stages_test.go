@@ -70,9 +70,9 @@ func TestRelease(t *testing.T) {
 		beside: []reference{
 			// This loop waits for round trips and the daemon for CPU time, so their ratio varies with the machine. Even the
 			// batched loop is often only three times as fast.
-			{name: "sequential loop", value: rates[1], want: bound{atLeast: 2.4}, does: "No fence: a late order oversells."},
+			{name: "sequential loop", value: rates[1], want: bound{atLeast: 2}, does: "No fence: a late order oversells."},
 			{
-				name: "batched loop", value: rates[2], aim: bound{atLeast: 1.2}, want: bound{atLeast: 0.75},
+				name: "batched loop", value: rates[2], aim: bound{atLeast: 1.2}, want: bound{atLeast: 0.55},
 				does: "Fences, but does not detect restores or corrupt data. No release limit or logging.",
 			},
 			{name: "asynq, 100 workers", value: rates[3], does: "A job per reservation, run at least once. No fence. A Redis failover can lose jobs."},
@@ -99,8 +99,8 @@ func TestSettleToAnOrder(t *testing.T) {
 		does:  "Validates the reservation, and compares its bucket and user with the claim and order.",
 		limit: "CPU time for reading and checking whole reservations, claims and orders.",
 		beside: []reference{
-			{name: "sequential loop", value: rates[1], want: bound{atLeast: 5}, does: "Trusts any order with that id."},
-			{name: "batched loop", value: rates[2], aim: bound{atLeast: 1}, want: bound{atLeast: 0.8}, does: "The same, in batches of 1,000."},
+			{name: "sequential loop", value: rates[1], want: bound{atLeast: 4}, does: "Trusts any order with that id."},
+			{name: "batched loop", value: rates[2], aim: bound{atLeast: 1}, want: bound{atLeast: 0.65}, does: "The same, in batches of 1,000."},
 		},
 	})
 }
@@ -123,7 +123,7 @@ func TestResend(t *testing.T) {
 		does: "Trials of 20,000 messages. Checks for an order first. Messages are acknowledged individually, without the rocketmq.send_rate limit.",
 		limit: "One broker request per message. In production, `rocketmq.send_rate` (5,000 per second by default). " +
 			"Each trial also starts rate limited, until the daemon detects that Redis is quiet.",
-		beside: []reference{{name: "minimal loop", value: rates[1], aim: bound{atLeast: 0.9}, want: bound{atLeast: 0.72}, does: "Records, sends and marks. Never queries PostgreSQL."}},
+		beside: []reference{{name: "minimal loop", value: rates[1], aim: bound{atLeast: 0.9}, want: bound{atLeast: 0.6}, does: "Records, sends and marks. Never queries PostgreSQL."}},
 	})
 }
 

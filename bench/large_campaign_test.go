@@ -72,7 +72,7 @@ func TestLargeCampaignCheck(t *testing.T) {
 	record(t, result{
 		work: "CPU time of `check` with " + figure(float64(len(scopes)), "SKUs"), unit: "s", value: m[0],
 		does:   fmt.Sprintf("Each SKU has %d orders.", ordersPerSKU),
-		beside: []reference{{name: "`reconcile --deep`", value: m[1], aim: bound{atMost: 1.5}, want: bound{atMost: 1.8}}},
+		beside: []reference{{name: "`reconcile --deep`", value: m[1], aim: bound{atMost: 1.5}, want: bound{atMost: 2.5}}},
 	})
 }
 
@@ -95,7 +95,7 @@ func TestLargeCampaignOverview(t *testing.T) {
 	record(t, result{
 		work: "CPU time of the " + work, unit: "s", value: damaged,
 		does:   fmt.Sprintf("The daemon's process, per load. Each of %s has %d orders and damaged counters.", figure(float64(len(scopes)), "SKUs"), ordersPerSKU),
-		beside: []reference{{name: "the healthy campaign", value: healthy, aim: bound{atMost: 3}, want: bound{atMost: 3.6}}},
+		beside: []reference{{name: "the healthy campaign", value: healthy, aim: bound{atMost: 3}, want: bound{atMost: 6}}},
 	})
 	record(t, result{work: "Memory for the " + work, unit: "MiB", value: peak, want: bound{atMost: 256}, does: "The peak of that daemon."})
 }

@@ -106,8 +106,8 @@ Rows marked ↳ are baselines from the same run. The ratio is the reconciler's r
 Counts and ratios are more portable across machines than times. A result with a range is the median of three trials, unless its note says otherwise.
 
 A *target* is informational, and [Bottlenecks](#bottlenecks) explains any misses.
-A *required* bound catches regressions, and fails the run. Bounds on times are loose, because a virtual machine's speed can vary by a factor of two or three.
-Some bounds on counts and ratios are within a fifth of the result.
+A *required* bound catches regressions, and fails the run. A virtual machine's speed can vary by a factor of two or three.
+So bounds apply only to counts, memory, ratios within the run, and delays that a setting determines.
 
 ## A large shop under load
 
@@ -141,7 +141,6 @@ The medium shop is [the large one](#a-large-shop-under-load) at a tenth of its s
 River has the same backlog, proxy and load, but an empty shop, and runs in the proxy's process.
 Redis and the load generator stand for hosts of their own, so each runs on its own core at real-time priority.
 The daemon, River, the proxy, PostgreSQL and RocketMQ get the time that these two leave, on any core.
-The two required bounds are the targets themselves, without a margin.
 
 %s
 

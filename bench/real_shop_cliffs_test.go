@@ -41,7 +41,7 @@ func (s *realShop) measureOverview() {
 	open()
 	rows := rowsRead() - before
 	s.add(result{
-		work: "Console overview load time", unit: "s", value: quantile(seconds, 0.5), turns: seconds, aim: bound{atMost: 1}, want: bound{atMost: 4},
+		work: "Console overview load time", unit: "s", value: quantile(seconds, 0.5), turns: seconds, aim: bound{atMost: 1},
 		does:  "The first page load on a warm daemon, with its jobs paused.",
 		limit: "It checks every live bucket in the registry for changes, and reads all but long-ended sales from Redis.",
 	})
@@ -74,7 +74,7 @@ func (s *realShop) measureRoll() {
 	trips, seconds := s.command("scope", "roll", "--activity", activity)
 	<-watched
 	s.add(result{
-		work: "Downtime during a roll of 200 SKUs", unit: "s", value: secondsOut, aim: bound{atMost: 3}, want: bound{atMost: 2},
+		work: "Downtime during a roll of 200 SKUs", unit: "s", value: secondsOut, aim: bound{atMost: 3},
 		does:  "From the close of the old version until the new one is current. Each SKU has 100 orders. The whole command takes " + figure(seconds, "s") + ".",
 		limit: "PostgreSQL writes the new versions in one transaction. If buyers are queued, the roll also waits for their orders.",
 	})

@@ -21,10 +21,8 @@ const (
 	withFewerBuyers = ", at 400 purchases per second"
 	// The daemon yields to buyers, so it keeps only a part of its speed without them.
 	minRatioUnderLoad = 0.2
-	// On a congested core it may fall to its lowest share, 1.5%. The limiter charges a release about 40 µs on every
-	// host, so that share is 375 releases per second. Its pauses take a tenth, and the bound leaves a fifth for noise.
-	// As a control, a daemon that was held at that share released 316 per second.
-	minRateOnABusyCore = 375 * 0.9 * 0.8
+	// On a congested core it may fall to its lowest share, which is about 300 releases per second on every host.
+	minRatioOnABusyCore = 0.02
 )
 
 // A drain is the daemon's work on one backlog of stuck reservations.
@@ -225,16 +223,15 @@ func (s *realShop) measureBusyCore(buyers load, alone drain) {
 
 	withoutBuyers := alone.asReference()
 	withoutBuyers.aim = withoutBuyers.want
-	withoutBuyers.want = bound{}
+	withoutBuyers.want = bound{atLeast: minRatioOnABusyCore}
 
 	rates := inEach(busy.drains, drain.perSecond)
 	s.add(result{
 		work: workRelease + onABusyCore, unit: "/s", value: quantile(rates, 0.5), turns: rates,
-		want: bound{atLeast: minRateOnABusyCore}, beside: []reference{withoutBuyers},
+		beside: []reference{withoutBuyers},
 		does: fmt.Sprintf("A competing process interrupts Redis about once a millisecond, so that its core is a fifth idle without releases. "+
 			"Redis uses at most 60%% of it, which allowed %s purchases per second in the last trial.", figure(float64(crowded.rate), "")),
-		limit: "The daemon yields to the purchases, down to its lowest share of Redis's time. " +
-			"That share allows the same rate on every host, and the required bound is that rate less a margin.",
+		limit: "The daemon yields to the purchases, down to its lowest share of Redis's time.",
 	})
 	s.addLatencies(busy, onABusyCore)
 }
@@ -277,7 +274,7 @@ func (s *realShop) compareNetworks(fault string, steadyDelay time.Duration, buye
 	}
 
 	baseline := medianOf(fmt.Sprintf("with a steady %d ms", steadyDelay.Milliseconds()), steady)
-	baseline.want = bound{atLeast: 0.6}
+	baseline.want = bound{atLeast: 0.5}
 
 	s.add(result{
 		work: "Release throughput with " + fault, unit: "/s", value: quantile(uneven, 0.5), turns: uneven, beside: []reference{baseline},

@@ -185,7 +185,7 @@ func (s *realShop) measureIdle() {
 		does: "Sequential scans by all jobs. Detects reads of past sales.",
 	})
 	s.add(result{
-		work: workIdleCPU, unit: "% of a core", value: 100 * (cpuTime(s.pid).Seconds() - cpuBefore) / (minutes * 60), aim: bound{atMost: 5}, want: bound{atMost: 15},
+		work: workIdleCPU, unit: "% of a core", value: 100 * (cpuTime(s.pid).Seconds() - cpuBefore) / (minutes * 60), aim: bound{atMost: 5},
 		does: "Including quick reconciliation.", limit: "It grows with the number of live buckets.",
 	})
 	s.add(result{

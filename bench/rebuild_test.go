@@ -22,17 +22,17 @@ func TestRebuild(t *testing.T) {
 		return
 	}
 	record(t, result{
-		work: "Rebuild of 200 SKUs with 10,000 orders", unit: "s", value: small.seconds, want: bound{atMost: 15},
+		work: "Rebuild of 200 SKUs with 10,000 orders", unit: "s", value: small.seconds,
 		does: "From the start of `task approve` until every SKU sells again, minus the wait of fencer.settle. The queue is drained, and a daemon is running.",
 	})
 	t.Run("100,000 orders", func(t *testing.T) {
 		long(t)
 		large = measureRebuild(t, 100_000)
 		record(t, result{
-			work: "Rebuild of 200 SKUs with 100,000 orders", unit: "s", value: large.seconds, aim: bound{atMost: 14}, want: bound{atMost: 55},
+			work: "Rebuild of 200 SKUs with 100,000 orders", unit: "s", value: large.seconds, aim: bound{atMost: 14},
 			limit: "CPU time. Redis runs one script for each order, on one thread. PostgreSQL and the command each need about as much in all, " +
 				"to read the orders, audit their restores and verify them.",
-			beside: []reference{{name: "with 10,000 orders", value: small.seconds, want: bound{atMost: 10}}},
+			beside: []reference{{name: "with 10,000 orders", value: small.seconds, want: bound{atMost: 15}}},
 		})
 		record(t, result{work: "Peak memory of that rebuild", unit: "MiB", value: large.peakMiB, want: bound{atMost: 300}, does: "The command or the daemon, whichever is higher."})
 	})

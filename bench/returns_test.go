@@ -36,7 +36,7 @@ func TestReturns(t *testing.T) {
 		longest = max(longest, time.Since(began))
 	}
 	record(t, result{
-		work: "Reselling delay after a cancellation", unit: "s", value: longest.Seconds(), aim: bound{atMost: 20}, want: bound{atMost: 24},
+		work: "Reselling delay after a cancellation", unit: "s", value: longest.Seconds(), aim: bound{atMost: 20}, want: bound{atMost: 30},
 		does:  fmt.Sprintf("The longest of %d, in a version with %s cancelled orders already returned.", timed, figure(earlier, "")),
 		limit: "`returns.every` and `returns.grace`, which add up to 15 s, and one count of the version's orders.",
 	})

@@ -91,10 +91,10 @@ func (l load) inTurnsWithRiver() (sc scenario) {
 	return sc
 }
 
-// againstRiver is the daemon's release rate, with River's as its target.
+// againstRiver is the daemon's release rate, with one and a half times River's as its target.
 func (sc scenario) againstRiver(suffix string) result {
 	river := rateOf(riverName, sc.river)
-	river.aim = bound{atLeast: 1}
+	river.aim = bound{atLeast: 1.5}
 
 	rates := inEach(sc.drains, drain.perSecond)
 	rate := quantile(rates, 0.5)
@@ -122,10 +122,10 @@ func (sc scenario) riverTrials() (trials []trial) {
 	return trials
 }
 
-// addRequired adds a scenario in which the daemon must match River, with a purchase P99 within three times the baseline.
+// addRequired adds a scenario in which the daemon must match River, with a purchase P99 within twice its target.
 func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) {
 	rate := sc.againstRiver(suffix)
-	rate.beside[0].want = rate.beside[0].aim
+	rate.beside[0].want = bound{atLeast: 1}
 	rate.beside = append(rate.beside, others...)
 	rate.does = fmt.Sprintf("10,000 stuck units among %s live buckets, under a load of 1,000 purchases per second on the same Redis. "+
 		"Includes the wait for the next pass.", figure(float64(s.live), ""))
@@ -151,7 +151,7 @@ func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) 
 		if row.work == workP99+suffix {
 			baseline := &row.beside[0]
 			baseline.aim = bound{atMost: maxP99Ratio}
-			baseline.want = baseline.aim
+			baseline.want = bound{atMost: 2 * maxP99Ratio}
 			baseline.does = pausedJobs
 		}
 

@@ -140,7 +140,7 @@ func TestGroupTime(t *testing.T) {
 		{"finish.lua, orders", redisstore.OrdersAtOnce, []reservation.Status{reservation.StatusOrderCreated}},
 	} {
 		record(t, result{
-			work: row.work, unit: "µs", value: s.groupTime(row.size, row.path), aim: bound{atMost: 300}, want: bound{atMost: 400},
+			work: row.work, unit: "µs", value: s.groupTime(row.size, row.path), aim: bound{atMost: 300},
 			does: fmt.Sprintf("Median time in the server for a full batch of %d, the most that the daemon sends.", row.size),
 		})
 	}
