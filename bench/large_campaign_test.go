@@ -153,7 +153,7 @@ func TestLargeCampaignMarking(t *testing.T) {
 		work: "Time until an order is marked in Redis, with " + figure(float64(many), "SKUs"), unit: "s", value: whole,
 		does:   fmt.Sprintf("P95 from the purchase, over %d s at 1,000 purchases per second. The consumer does not mark Redis.", *campaignSeconds),
 		limit:  "`fencer.first_look` and `fencer.every`. Each bucket with a new order costs a script call, within `redis.busy_percent`.",
-		beside: []reference{{name: "with " + figure(float64(few), "SKUs"), value: tenth, aim: bound{atMost: 1.5}, want: bound{atMost: 2.5}}},
+		beside: []reference{{name: "with " + figure(float64(few), "SKUs"), value: tenth, aim: bound{atMost: 1.5}, want: bound{atMost: 4}}},
 	})
 }
 

@@ -75,13 +75,13 @@ func (s *realShop) measureRoll() {
 	<-watched
 	s.add(result{
 		work: "Downtime during a roll of 200 SKUs", unit: "s", value: secondsOut, aim: bound{atMost: 3},
-		does:  "From the close of the old version until the new one is current. Each SKU has 100 orders. The whole command takes " + figure(seconds, "s") + ".",
-		limit: "PostgreSQL writes the new versions in one transaction. If buyers are queued, the roll also waits for their orders.",
+		does:  "From the pause of the old version until the new one is current. Each SKU has 100 orders. The whole command takes " + figure(seconds, "s") + ".",
+		limit: "The deep reconciliation that proves the remaining stock. If buyers are queued, the roll also waits for their orders.",
 	})
 	s.add(result{
-		work: "Round trips during that downtime", value: tripsOut, want: bound{atMost: 90},
-		does: "The roll sends the same commands in every run. The count varies by a few, because both ends of the downtime are found by polling.",
+		work: "Round trips during that downtime, per SKU", value: tripsOut / skus, want: bound{atMost: 7},
+		does: "Most are those of the deep reconciliation, which reads several SKUs at once.",
 	})
-	s.add(result{work: "Round trips for the whole roll, per SKU", value: trips / skus, want: bound{atMost: 11}})
+	s.add(result{work: "Round trips for the whole roll, per SKU", value: trips / skus, want: bound{atMost: 23}})
 	s.add(result{work: "Registry rows read by the roll, per SKU", value: (s.registryRowsRead() - before) / skus})
 }

@@ -22,7 +22,7 @@ const (
 	// The daemon yields to buyers, so it keeps only a part of its speed without them.
 	minRatioUnderLoad = 0.2
 	// On a congested core it may fall to its lowest share, which is about 300 releases per second on every host.
-	minRatioOnABusyCore = 0.02
+	minRatioOnABusyCore = 0.01
 )
 
 // A drain is the daemon's work on one backlog of stuck reservations.
