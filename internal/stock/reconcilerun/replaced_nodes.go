@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/seckill/reconciler/internal/stores/redisstore"
 	"github.com/seckill/reconciler/reconcile"
@@ -17,6 +18,8 @@ type oversizedNodes struct {
 	mu        sync.Mutex
 	nodes     redisstore.NodeIdentities
 	quickRuns uint // the complete ones, since a node was added
+
+	deepRuns atomic.Int32 // under way
 }
 
 func (o *oversizedNodes) add(nodes redisstore.NodeIdentities) {
@@ -39,13 +42,14 @@ func (o *oversizedNodes) removeFrom(replaced redisstore.NodeIdentities) {
 	maps.DeleteFunc(replaced, func(node int64, identity string) bool { return o.nodes[node] == identity })
 }
 
-// needAnotherDeepRun reports whether to ask again, because their deep run may have stepped aside or met a lost bucket.
-// It may also fail every time, so only the 1st, 2nd, 4th, 8th and so on of the complete quick runs ask.
-func (o *oversizedNodes) needAnotherDeepRun(report *reconcile.Report) bool {
+// needAnotherDeepRun reports whether a complete quick run asks again, because their deep run may have stepped aside or met a lost bucket.
+// It may also fail every time, so only the 1st, 2nd, 4th, 8th and so on ask.
+// Those beside a deep run do not count, since each request would become a further one.
+func (o *oversizedNodes) needAnotherDeepRun() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 
-	if len(o.nodes) == 0 || report.Mode != reconcile.ModeQuick || !report.Complete() {
+	if len(o.nodes) == 0 || o.deepRuns.Load() > 0 {
 		return false
 	}
 	o.quickRuns++
