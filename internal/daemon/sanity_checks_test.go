@@ -88,6 +88,22 @@ func (s *sale) soldElsewhere(n int) {
 	}
 }
 
+// A shop's own code may set the status without removing the reservation from the index.
+func TestOrdersThatAreLeftInTheIndexAreSampled(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.Shared(t))
+	index := reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry)
+	notDue := float64(time.Now().Add(time.Hour).UnixMilli())
+
+	for range 5 {
+		s.redis.ZAdd(t.Context(), index, z(s.expired(reservation.StatusEnqueued, reservation.StatusOrderCreated), notDue))
+	}
+
+	lost := s.lost()
+	s.heldBy(s.open(), reservation.CauseNoOrdersHere, lost)
+}
+
 func TestAnOperatorOverrulesASanityCheck(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t))

@@ -36,7 +36,7 @@ type wanted struct {
 	fits  func(reservation.Reservation) bool
 	size  int
 	least int64 // a version that holds fewer reservations is not read
-	// ordered means that only reservations with an order fit. A bucket whose reservations are all undecided is not read.
+	// ordered means that only reservations with an order fit. There are hardly any while all reservations are undecided.
 	ordered bool
 }
 
@@ -64,11 +64,11 @@ func (c *Checker) judgeSample(ctx context.Context, v reservation.VersionID, w wa
 // sample returns the wanted number of reservations or some more, the youngest first, or fewer if it finds no more within
 // its bounds. Decided reservations are in no index, so it finds them through the request results. That needs no SCAN.
 func (c *Checker) sample(ctx context.Context, v reservation.VersionID, w wanted) ([]reservation.Reservation, error) {
-	buckets, err := c.fullestBuckets(ctx, v, w)
+	buckets, anyDecided, err := c.fullestBuckets(ctx, v, w.least)
 	if err != nil {
 		return nil, err
 	}
-	s := &sampler{redis: c.Redis, wanted: w}
+	s := &sampler{redis: c.Redis, wanted: w, expectsNone: w.ordered && !anyDecided}
 	for _, scope := range buckets {
 		for first := 0; first < reservation.RequestShards && !s.done(); first += shardsAtOnce {
 			if err := s.readShards(ctx, scope, first); err != nil {
@@ -80,11 +80,11 @@ func (c *Checker) sample(ctx context.Context, v reservation.VersionID, w wanted)
 	return s.found, nil
 }
 
-// fullestBuckets returns the buckets of a version that hold the most reservations, or none if all together hold too few.
-func (c *Checker) fullestBuckets(ctx context.Context, v reservation.VersionID, w wanted) ([]reservation.Scope, error) {
+// fullestBuckets returns the buckets of a version that hold the most reservations, or none if all together hold fewer than least.
+func (c *Checker) fullestBuckets(ctx context.Context, v reservation.VersionID, least int64) (_ []reservation.Scope, anyDecided bool, _ error) {
 	registered, err := c.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: v.Selection(), Live: true})
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	scopes := pgstore.ScopesOf(registered)
 	reserved := map[reservation.Scope]int64{}
@@ -94,32 +94,37 @@ func (c *Checker) fullestBuckets(ctx context.Context, v reservation.VersionID, w
 		if snapshot.Unreachable() {
 			unanswered = snapshot.Err
 		} else if snapshot.Err == nil && snapshot.Reserved > 0 {
+			reserved[scopes[i]] = snapshot.Reserved
 			total += snapshot.Reserved
-			if !w.ordered || snapshot.ReservedOrReturned() != snapshot.Expiry {
-				reserved[scopes[i]] = snapshot.Reserved
-			}
+			anyDecided = anyDecided || snapshot.ReservedOrReturned() != snapshot.Expiry
 		}
 	}
 	if total == 0 { // otherwise a node that is down must not hold up the buckets of the others
-		return nil, unanswered
+		return nil, false, unanswered
 	}
-	if total < w.least {
-		return nil, nil
+	if total < least {
+		return nil, false, nil
 	}
 	scopes = slices.DeleteFunc(scopes, func(s reservation.Scope) bool { return reserved[s] == 0 })
 	slices.SortStableFunc(scopes, func(a, b reservation.Scope) int { return cmp.Compare(reserved[b], reserved[a]) })
-	return scopes[:min(len(scopes), mostBuckets)], nil
+	return scopes[:min(len(scopes), mostBuckets)], anyDecided, nil
 }
 
 type sampler struct {
 	wanted
 	redis *redisstore.Store
+	// expectsNone ends the search after one page without a find. A shop's own code may leave ordered reservations in the index.
+	expectsNone bool
 
 	found  []reservation.Reservation
 	hashes int // read so far
 }
 
-func (s *sampler) done() bool { return len(s.found) >= s.size || s.hashes >= mostHashes }
+func (s *sampler) done() bool {
+	inVain := s.expectsNone && len(s.found) == 0 && s.hashes >= hashesAtOnce
+
+	return inVain || len(s.found) >= s.size || s.hashes >= mostHashes
+}
 
 func (s *sampler) readShards(ctx context.Context, scope reservation.Scope, first int) error {
 	requests := make([]reconcile.ShardRequest, shardsAtOnce)
