@@ -88,8 +88,8 @@
 
 - name: put units back after an unsteady reading
   file: internal/rules/ledger/sale.go
-  find: "case s.Unsteady:"
-  replace: "case false:"
+  find: "case s.Unsteady, s.MayBeLost:"
+  replace: "case s.MayBeLost:"
   package: internal/rules/ledger
   test: TestAMoveClosesTheLastingPartOfTheGap
 
@@ -199,8 +199,8 @@
 
 - name: record lost stock adjustments that do not explain the surplus
   file: internal/stock/allocator/lost_adjustments.go
-  find: "transfer.Supplied(rows) == surplus"
-  replace: "transfer.Supplied(rows) <= surplus"
+  find: "transfer.Supplied(rows) == difference"
+  replace: "transfer.Supplied(rows) <= difference"
   package: internal/stock/allocator
   test: TestLostAdjustmentsMustExplainTheSurplusExactly
 
@@ -1116,8 +1116,8 @@
 
 - name: advise adding the units of archived orders
   file: internal/rules/ledger/rounds.go
-  find: upTo(held, r.Cancelled)
-  replace: held
+  find: upTo(round.held(), round.Cancelled+deleted)
+  replace: max(round.held(), deleted)
   package: internal/rules/ledger
   test: TestOnlyCancelledOrdersThatStillHoldAUnitAreAdvised
 
