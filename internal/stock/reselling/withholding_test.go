@@ -51,6 +51,8 @@ func TestTheGoodsOfLostOrdersStayOffSale(t *testing.T) {
 	s.unguarded(`DELETE FROM seckill.reservation_claim WHERE reservation_id IN ('` + strings.Join(buyers[:3], "', '") + `')`)
 	s.sql(`WITH lost AS (DELETE FROM shop.orders WHERE order_id = ANY ($1)) UPDATE shop.stock SET sold = sold - 3`, buyers[:3])
 	s.sql(`INSERT INTO seckill.manual_task (kind, cause, count, state) VALUES ('postgres_changed', 'timeline_changed', 1, 'resolved')`)
+	s.sql(`INSERT INTO seckill.reconcile_run (run_id, mode, started_at, started_by, verdict, selection)
+		VALUES ('failed', 'quick', now(), 'test', 'incomplete', '{}'), ('other', 'deep', now(), 'test', 'consistent', '{"activity": "other"}')`)
 	s.want(s.twice(), "", 4) // before a reconciliation has found them
 
 	s.must(s.postgres.ReportTasks(t.Context(), s.compare(reconcile.Options{Deep: true}).Tasks(nil)))

@@ -167,9 +167,9 @@ const lostOrdersOfBucket = `(SELECT coalesce(sum(count), 0)::bigint FROM seckill
 	+ (SELECT count(DISTINCT subject) FROM ` + approvedRecreations + ` AND scope = ` + tagOfBucket + `
 	     AND (SELECT outcome FROM seckill.reservation_claim WHERE reservation_id = subject COLLATE "C") IS NULL)`
 
-// changedSinceReconciliation asks whether PostgreSQL has failed over or been restored since the last finished reconciliation began.
+// changedSinceReconciliation asks whether PostgreSQL has failed over or been restored since the last complete reconciliation began.
 const changedSinceReconciliation = `EXISTS (SELECT FROM seckill.manual_task WHERE scope = '' AND kind = '` + reservation.TaskPostgresChanged + `'
-	AND first_seen_at > coalesce((SELECT max(started_at) FROM seckill.reconcile_run WHERE verdict IS NOT NULL), '-infinity'))`
+	AND last_seen_at > coalesce((` + lastCompleteStart + `), '-infinity'))`
 
 // newestFirst is the versions n, with the condition of the index that has each activity's newest at one end.
 const newestFirst = `seckill.scope_allocation AS n WHERE n.total >= 0`
