@@ -36,7 +36,7 @@ func (s *Store) Nodes(ctx context.Context) []reconcile.RedisNode {
 }
 
 func readNode(ctx context.Context, client *redis.Client) reconcile.RedisNode {
-	n := reconcile.RedisNode{Addr: nodeName(client), Unread: map[string]string{}}
+	n := reconcile.RedisNode{Addr: client.Options().Addr, Unread: map[string]string{}}
 	info := newInfoCmd(ctx, "info", "replication", "memory", "persistence")
 	if err := client.Process(ctx, info); err != nil {
 		n.Unread["INFO"] = err.Error()
