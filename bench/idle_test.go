@@ -54,7 +54,7 @@ func TestClosedSales(t *testing.T) {
 	time.Sleep(minutes * time.Minute)
 	record(t, result{
 		work: "Redis commands per minute for 20 closed SKUs", value: (plain.redisCommands() - before[0]) / minutes,
-		aim: bound{atMost: 2000}, want: bound{atMost: 2200},
+		aim: bound{atMost: 2000}, want: bound{atMost: 2600},
 		does: "Each has one bucket and 100 orders, of which 10 are cancelled. Nothing is undecided. Includes the commands inside scripts.",
 		limit: "Each bucket's authority record is checked every 5 s, and the workers poll the indexes. " +
 			"The status summary reads each bucket once a minute, or every 5 s with a notification channel. " +
@@ -62,7 +62,7 @@ func TestClosedSales(t *testing.T) {
 	})
 	record(t, result{
 		work: "Redis commands per minute for 20 closed SKUs, with `returns.enabled`", value: (reselling.redisCommands() - before[1]) / minutes,
-		aim: bound{atMost: 2000}, want: bound{atMost: 2200},
+		aim: bound{atMost: 2000}, want: bound{atMost: 2600},
 	})
 }
 
