@@ -5,6 +5,8 @@ package daemon_test
 import (
 	"testing"
 
+	"github.com/seckill/reconciler/internal/daemon"
+	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -88,4 +90,28 @@ func TestRefenceAccountsForEveryRelease(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Whatever lost the fences may have lost orders too, and regular orders can take their goods until an operator hears of it.
+func TestAReconciliationFollowsTheRefencing(t *testing.T) {
+	t.Parallel()
+
+	s := newSale(t, stacktest.Shared(t), onlyAfterFailovers)
+	d := s.open()
+	s.releasedBy(d, 1)
+
+	requested := func() bool {
+		return saletest.Value[bool](t, s.db, `SELECT EXISTS (SELECT FROM seckill.job WHERE name = $1 AND run_requested_at IS NOT NULL)`,
+			daemon.JobReconcileQuick)
+	}
+	s.steps(d, daemon.JobRefence)
+	if requested() {
+		t.Fatal("a reconciliation was requested without a change")
+	}
+
+	s.loseFences()
+	stacktest.Await(t, "a requested reconciliation", func() bool {
+		s.steps(d, daemon.JobRefence)
+		return requested()
+	})
 }

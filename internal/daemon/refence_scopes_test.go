@@ -63,27 +63,3 @@ func TestAnUnreadableModeDoesNotEndTheWaitOfOrders(t *testing.T) {
 		t.Error("the daemon has told PostgreSQL that it does not act")
 	}
 }
-
-// Whatever lost the fences may have lost orders too, and regular orders can take their goods until an operator hears of it.
-func TestAReconciliationFollowsTheRefencing(t *testing.T) {
-	t.Parallel()
-
-	s := newSale(t, stacktest.Shared(t), onlyAfterFailovers)
-	d := s.open()
-	s.releasedBy(d, 1)
-
-	requested := func() bool {
-		return saletest.Value[bool](t, s.db, `SELECT EXISTS (SELECT FROM seckill.job WHERE name = $1 AND run_requested_at IS NOT NULL)`,
-			daemon.JobReconcileQuick)
-	}
-	s.steps(d, daemon.JobRefence)
-	if requested() {
-		t.Fatal("a reconciliation was requested without a change")
-	}
-
-	s.loseFences()
-	stacktest.Await(t, "a requested reconciliation", func() bool {
-		s.steps(d, daemon.JobRefence)
-		return requested()
-	})
-}
