@@ -1581,8 +1581,8 @@ cancelled_order_holds_stock:
     en: A cancelled order still holds its unit
     zh: 已取消的订单仍占用库存
   means:
-    en: Nobody can buy this unit.
-    zh: 这件库存目前无法售卖。
+    en: This version cannot sell the unit.
+    zh: 该版本目前无法售卖这件库存。
   steps:
     - en: >-
         If `returns.enabled` is on, the daemon puts the unit back on sale until the sale ends. `reconciler status` shows
@@ -1590,8 +1590,8 @@ cancelled_order_holds_stock:
       zh: 开启 `returns.enabled` 后，守护进程会在秒杀结束前将其退回可售；用 `reconciler status` 查看它在等什么。
     - en: 'Otherwise, resell these units under a new version: `reconciler scope roll --activity {activity}`.'
       zh: 未开启时，可切到新版本继续售卖这些库存：`reconciler scope roll --activity {activity}`。
-    - en: If the version has already been rolled, `reconciler status` shows the command to resell them.
-      zh: 如果该版本已经切换过，`reconciler status` 会给出继续售卖这些库存的命令。
+    - en: If the version has already been rolled, `reconciler status` shows the command to resell them, until you have run it.
+      zh: 如果该版本已经切换过，`reconciler status` 会给出继续售卖这些库存的命令，执行后便不再显示。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。
