@@ -178,7 +178,8 @@ func (d *Daemon) wireWorkers() {
 		Worker: worker(d.cfg.Fencer.Pass), Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics},
 		Settler: d.compensator, Resender: d.dispatch,
 	}
-	d.fencer.Takes, d.compensator.Leaves = fencerRanges, fencerRanges
+	d.fencer.Takes = fencerRanges
+	d.compensator.Leaves = fencerRanges
 	d.fencer.Skip = d.compensator
 	d.consumerWatch = &consumerwatch.Detector{
 		Redis: d.Redis, Postgres: d.Postgres, Scopes: registry, Fencer: d.fencer, GroupOf: d.Evidence.GroupOf,

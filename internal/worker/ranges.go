@@ -31,7 +31,8 @@ func (r *Ranges) noteRead(scope reservation.Scope, untilMS int64) {
 		r.until = map[reservation.Scope]int64{}
 	}
 
-	r.until[scope], r.readAt = untilMS, time.Now()
+	r.until[scope] = untilMS
+	r.readAt = time.Now()
 }
 
 func (r *Ranges) endPass() {

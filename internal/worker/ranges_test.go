@@ -33,8 +33,10 @@ func (x *dueIndex) Pages(_ context.Context, requests []worker.PageRequest) []wor
 
 func TestASecondWalkLeavesOnlyWhatARunningPassWillRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		index, ranges := &dueIndex{nowMS: 100}, &worker.Ranges{}
-		first, second := worker.Walk{Takes: ranges}, worker.Walk{Leaves: ranges}
+		index := &dueIndex{nowMS: 100}
+		ranges := &worker.Ranges{}
+		first := worker.Walk{Takes: ranges}
+		second := worker.Walk{Leaves: ranges}
 
 		pass := func(w *worker.Walk, handle func(members int)) {
 			limits := worker.Limits{Batch: 60, Items: 1000, Time: time.Hour}

@@ -43,7 +43,9 @@ func (w *Worker) Through(ctx context.Context, index reservation.Index, handle Ha
 		return tally, err
 	}
 	w.walk.Index, w.walk.Held, w.walk.Start = index, w.Scopes.Held, w.Start
-	w.walk.Takes, w.walk.Leaves, w.walk.Skip = w.Takes, w.Leaves, w.Skip
+	w.walk.Takes = w.Takes
+	w.walk.Leaves = w.Leaves
+	w.walk.Skip = w.Skip
 	if index == reservation.ReservationExpiry {
 		w.walk.FirstBatch = firstReleases
 	}
