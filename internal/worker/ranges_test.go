@@ -2,7 +2,7 @@ package worker_test
 
 import (
 	"context"
-	"fmt"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,7 +19,7 @@ func (x *dueIndex) Pages(_ context.Context, requests []worker.PageRequest) []wor
 	reply := worker.PageReply{Page: reservation.Page{Scope: r.Scope, NowMS: x.nowMS}, Next: r.After}
 
 	for score := int64(1); score <= x.nowMS && (r.UntilMS == 0 || score <= r.UntilMS) && len(reply.Members) < r.Limit; score++ {
-		id := fmt.Sprint(score)
+		id := strconv.FormatInt(score, 10)
 		if float64(score) > r.After.Score || (float64(score) == r.After.Score && id > r.After.Member) {
 			reply.Members = append(reply.Members, reservation.Member{Scope: r.Scope, ID: id})
 			reply.Next = worker.Cursor{Score: float64(score), Member: id, Started: true}

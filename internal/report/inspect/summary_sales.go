@@ -156,8 +156,8 @@ func (f *facts) faultOf(b stores.LiveBucket) Problem {
 	if unopened {
 		return uncompleted("resume", b.Scope)
 	}
-	if b.Availability() == stores.NotCurrent && b.Current < b.Scope.Version && !b.Redis.Configured() {
-		return faultInKeys(b) // Redis has lost the roll or round that opened it
+	if openingIsLost(b) {
+		return faultInKeys(b)
 	}
 	if p := f.stoppedByRoll(b); !p.Title.IsZero() {
 		return p
@@ -179,6 +179,11 @@ func (f *facts) faultOf(b stores.LiveBucket) Problem {
 	case stores.OnSale, stores.NoCurrentVersion, stores.SoldOut, stores.NotStarted, stores.Ended:
 	}
 	return Problem{}
+}
+
+// openingIsLost reports whether Redis has lost the roll or round that opened the bucket.
+func openingIsLost(b stores.LiveBucket) bool {
+	return b.Availability() == stores.NotCurrent && b.Current < b.Scope.Version && !b.Redis.Configured()
 }
 
 func incomplete(b stores.LiveBucket) bool { return b.Redis.Incomplete }

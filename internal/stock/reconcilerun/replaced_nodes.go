@@ -42,6 +42,17 @@ func (o *oversizedNodes) removeFrom(replaced redisstore.NodeIdentities) {
 	maps.DeleteFunc(replaced, func(node int64, identity string) bool { return o.nodes[node] == identity })
 }
 
+// beginRun counts a deep run until end is called.
+func (o *oversizedNodes) beginRun(run reconcile.Options) (end func()) {
+	if !run.Deep {
+		return func() {}
+	}
+
+	o.deepRuns.Add(1)
+
+	return func() { o.deepRuns.Add(-1) }
+}
+
 // needAnotherDeepRun reports whether a complete quick run asks again, because their deep run may have stepped aside or met a lost bucket.
 // It may also fail every time, so only the 1st, 2nd, 4th, 8th and so on ask.
 // Those beside a deep run do not count, since each request would become a further one.
@@ -78,6 +89,8 @@ func (r *Runner) replacedNodes(ctx context.Context, q Request) redisstore.NodeId
 
 // noteReconciled records the nodes on which the run has compared everything, and has left nothing that the next one would miss.
 func (r *Runner) noteReconciled(ctx context.Context, replaced redisstore.NodeIdentities, o reconcile.Options, out *Outcome) {
+	out.NeedsDeepRun = out.Report.Mode == reconcile.ModeQuick && out.Report.Complete() && r.oversized.needAnotherDeepRun()
+
 	if out.NotStored != nil || o.Resume != nil { // a resumed run may have read some scopes before the failover
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/reconcile"
 )
 
 func TestADeepRunIsAskedForAgainWithGrowingPauses(t *testing.T) {
@@ -27,9 +28,9 @@ func TestADeepRunIsAskedForAgainWithGrowingPauses(t *testing.T) {
 	wantAsking("without a failover")
 
 	o.add(redisstore.NodeIdentities{0: "promoted"})
-	o.deepRuns.Add(1)
+	end := o.beginRun(reconcile.Options{Deep: true})
 	wantAsking("beside the deep run")
 
-	o.deepRuns.Add(-1)
+	end()
 	wantAsking("after it has failed", 1, 2, 4, 8)
 }

@@ -138,10 +138,8 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 	if locks != nil {
 		defer func() { _ = locks.Release() }() // the end of the session ends them too
 	}
-	if o.Deep {
-		r.oversized.deepRuns.Add(1)
-		defer r.oversized.deepRuns.Add(-1)
-	}
+	end := r.oversized.beginRun(o)
+	defer end()
 	if o.Repair != nil && !q.LockRepairs {
 		repair := *o.Repair
 		repair.Lock = r.repairLocker()
@@ -180,7 +178,6 @@ func (r *Runner) Run(ctx context.Context, q Request) (Outcome, error) {
 		out.NotStored = errors.Join(out.NotStored, r.archive(report))
 	default:
 		r.save(ctx, q, evaluation, &out)
-		out.NeedsDeepRun = report.Mode == reconcile.ModeQuick && report.Complete() && r.oversized.needAnotherDeepRun()
 		r.noteReconciled(ctx, replaced, o, &out)
 	}
 	return out, nil
