@@ -3,8 +3,10 @@
 package console_test
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stock/sales"
 )
 
@@ -31,7 +33,8 @@ func TestPagesAdviseAddingTheUnitsOfARolledVersion(t *testing.T) {
 	reads(t, s.browser(readToken).page("/"), "3 units of orders")
 
 	s.exec(`UPDATE shop.stock SET total = total - 3 WHERE (sku_id, activity_version) = ('tee', 7)`)
-	reads(t, v.page("/"), "3 units of orders", "!lower the total")
+	stacktest.Await(t, "a new reading, since a slow one is reused", func() bool { return !strings.Contains(v.page("/"), "lower the total") })
+	reads(t, v.page("/"), "3 units of orders")
 
 	reads(t, v.press(v.page(versionPath(next)+"/supply?action=add&units=3"), "add", "cancelled"), "Stock adjusted")
 	reads(t, v.page(versionPath(next)), "!in an earlier round", "Available 47")

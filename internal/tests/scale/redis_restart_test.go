@@ -4,6 +4,7 @@ package scale_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
@@ -24,6 +25,7 @@ func TestARestartedNodeIsReadInFewRoundTrips(t *testing.T) {
 	t.Cleanup(proxy.Close)
 	s.base.Config.Redis.Addrs = []string{proxy.Addr()}
 	s.base.Config.Reconcile.Settle = 0
+	s.base.Config.Reconcile.QuickLimit = time.Hour // the test counts round trips, however slow the machine is
 
 	d := s.openDaemon(config.ModeAct)
 	tripsOf := func(job string) int64 {
