@@ -31,7 +31,8 @@ const longestTrip = time.Millisecond
 //
 // Another application's reads do not make a node busy. A node without INFO commandstats is always busy, and nothing
 // yields on it. Purchases that queue inside a gateway are not seen. Lasting network jitter costs releases 10 to 20% of
-// their speed, for the pauses of [congestion].
+// their speed, for the pauses of [congestion]. A fixed share needs no pauses, but on a nearly full core it can make
+// purchases queue for hundreds of milliseconds.
 type Limiter struct {
 	percent int
 	// HeldBack, if set, is told of each wait. Set it before the first command.
