@@ -288,9 +288,11 @@ func (s *sale) messageOf(user string) rocketmq.Outgoing {
 
 func (s *sale) send(messages ...rocketmq.Outgoing) {
 	s.t.Helper()
-	settings := config.Default().RocketMQ
-	settings.NameServers, settings.Topic, settings.SendTimeout = []string{s.stack.NameServer().Addr()}, s.topic, stacktest.Patience
-	sender := must(rocketmq.NewSender(settings))
+	settings := config.Default()
+	saletest.Patient(&settings)
+	settings.RocketMQ.NameServers = []string{s.stack.NameServer().Addr()}
+	settings.RocketMQ.Topic = s.topic
+	sender := must(rocketmq.NewSender(settings.RocketMQ))
 	defer sender.Close(s.t.Context())
 	for _, result := range sender.Send(s.t.Context(), messages) {
 		if result.Err != nil {
