@@ -336,16 +336,14 @@ func (s Runs) Last(ctx context.Context) ([]RunSummary, error) {
 		ORDER BY m.mode`)
 }
 
-const lastCompleteStart = `SELECT max(started_at)
-	FROM (VALUES ('deep'), ('quick')) AS m (mode) CROSS JOIN LATERAL (
-		SELECT started_at FROM seckill.reconcile_run
-		WHERE mode = m.mode AND verdict <> 'incomplete' AND selection = '{}' ORDER BY started_at DESC LIMIT 1) AS r`
-
 // LastCompleteStart is when the newest run that read everything began, or zero if there is none.
 func (s Runs) LastCompleteStart(ctx context.Context) (time.Time, error) {
 	var began *time.Time
 
-	err := s.pool.QueryRow(ctx, lastCompleteStart).Scan(&began)
+	err := s.pool.QueryRow(ctx, `SELECT max(started_at)
+		FROM (VALUES ('deep'), ('quick')) AS m (mode) CROSS JOIN LATERAL (
+			SELECT started_at FROM seckill.reconcile_run
+			WHERE mode = m.mode AND verdict <> 'incomplete' AND selection = '{}' ORDER BY started_at DESC LIMIT 1) AS r`).Scan(&began)
 
 	return moment(began), failed("find the last complete reconciliation", err)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/stores/redisstore"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -64,11 +65,11 @@ func (c *Checker) judgeSample(ctx context.Context, v reservation.VersionID, w wa
 // sample returns the wanted number of reservations or some more, the youngest first, or fewer if it finds no more within
 // its bounds. Decided reservations are in no index, so it finds them through the request results. That needs no SCAN.
 func (c *Checker) sample(ctx context.Context, v reservation.VersionID, w wanted) ([]reservation.Reservation, error) {
-	buckets, anyDecided, err := c.fullestBuckets(ctx, v, w.least)
+	buckets, expectsNone, err := c.fullestBuckets(ctx, v, w)
 	if err != nil {
 		return nil, err
 	}
-	s := &sampler{redis: c.Redis, wanted: w, expectsNone: w.ordered && !anyDecided}
+	s := &sampler{redis: c.Redis, wanted: w, expectsNone: expectsNone}
 	for _, scope := range buckets {
 		for first := 0; first < reservation.RequestShards && !s.done(); first += shardsAtOnce {
 			if err := s.readShards(ctx, scope, first); err != nil {
@@ -80,14 +81,16 @@ func (c *Checker) sample(ctx context.Context, v reservation.VersionID, w wanted)
 	return s.found, nil
 }
 
-// fullestBuckets returns the buckets of a version that hold the most reservations, or none if all together hold fewer than least.
-func (c *Checker) fullestBuckets(ctx context.Context, v reservation.VersionID, least int64) (_ []reservation.Scope, anyDecided bool, _ error) {
+// fullestBuckets returns the buckets of a version that hold the most reservations, or none if all together hold too few.
+// For a sample of orders, those with decided reservations come first.
+func (c *Checker) fullestBuckets(ctx context.Context, v reservation.VersionID, w wanted) (_ []reservation.Scope, expectsNone bool, _ error) {
 	registered, err := c.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: v.Selection(), Live: true})
 	if err != nil {
 		return nil, false, err
 	}
 	scopes := pgstore.ScopesOf(registered)
 	reserved := map[reservation.Scope]int64{}
+	allUndecided := map[reservation.Scope]bool{}
 	var total int64
 	var unanswered error
 	for i, snapshot := range c.Redis.Snapshots(ctx, scopes) {
@@ -96,18 +99,20 @@ func (c *Checker) fullestBuckets(ctx context.Context, v reservation.VersionID, l
 		} else if snapshot.Err == nil && snapshot.Reserved > 0 {
 			reserved[scopes[i]] = snapshot.Reserved
 			total += snapshot.Reserved
-			anyDecided = anyDecided || snapshot.ReservedOrReturned() != snapshot.Expiry
+			allUndecided[scopes[i]] = snapshot.ReservedOrReturned() == snapshot.Expiry
 		}
 	}
 	if total == 0 { // otherwise a node that is down must not hold up the buckets of the others
 		return nil, false, unanswered
 	}
-	if total < least {
+	if total < w.least {
 		return nil, false, nil
 	}
 	scopes = slices.DeleteFunc(scopes, func(s reservation.Scope) bool { return reserved[s] == 0 })
 	slices.SortStableFunc(scopes, func(a, b reservation.Scope) int { return cmp.Compare(reserved[b], reserved[a]) })
-	return scopes[:min(len(scopes), mostBuckets)], anyDecided, nil
+	undecided, decided := worker.Split(scopes, func(s *reservation.Scope) bool { return w.ordered && allUndecided[*s] })
+	scopes = slices.Concat(decided, undecided)
+	return scopes[:min(len(scopes), mostBuckets)], len(decided) == 0, nil
 }
 
 type sampler struct {
