@@ -37,6 +37,7 @@ type BucketCount struct {
 	Lacking, LackingAtMost int64 // units that its orders and reservations hold beyond those that it has reserved
 	Coming                 int64 // reserved units that may come free
 	Unheld                 int64 // the units that the journal gives it, less those that its orders hold
+	vanished               int64 // orders whose units it still has reserved, unless it is closed
 }
 
 // Evidence names the shop's numbers for a finding.
@@ -119,13 +120,16 @@ func (k *SKUReading) Offer(v Version, units int64, books transfer.Books) Offer {
 	}
 
 	var inBuckets OrderCount
+	var vanished int64
 	for _, b := range v.Buckets {
 		scope := k.SKU.Scope(v, b)
 		inBuckets = inBuckets.plus(k.Orders[scope])
 		o.Buckets[b.ID] = addBucket(&o, scope, k.ByName[scope], k.Orders[scope], books)
 		o.Unread = cmp.Or(o.Unread, o.Buckets[b.ID].Unread)
+		vanished += o.Buckets[b.ID].vanished
 	}
 
+	o.MayBeLost = v.Unreconciled && vanished > v.LostOrders
 	if o.Idle > 0 { // a task outlasts the return of its orders
 		o.Lost = min(v.LostOrders, o.Idle)
 	}
@@ -151,15 +155,18 @@ func addBucket(o *Offer, scope reservation.Scope, s *ScopeReading, orders OrderC
 	undecided := max(s.Stock.Expiry-s.Met, 0)
 	o.Idle += s.Accepted
 	o.Unplaced = max(o.Unplaced, s.Unplaced.Orders)
+	var vanished int64
 	if s.Closed() {
 		o.Idle += max(due-active-s.Accepted-undecided, 0)
 		o.Unsteady = o.Unsteady || s.Moved
 	} else {
-		o.Idle, o.Holding = o.Idle+max(s.Deviation(), 0), o.Holding+holding
-		o.MayBeLost = o.MayBeLost || (s.Version.Unreconciled && s.Deviation() > 0)
+		vanished = max(s.Deviation(), 0)
+		o.Idle += vanished
+		o.Holding += holding
 	}
 	return BucketCount{
 		Lacking: max(-s.Hi, 0), LackingAtMost: max(-s.Lo, 0), Coming: undecided + holding, Unheld: arrived - active - holding - max(s.Accepted, 0),
+		vanished: vanished,
 	}
 }
 

@@ -46,7 +46,7 @@ type Version struct {
 	Revision int64 // counts the changes of both
 
 	LostOrders   int64 // those that await an operator, or the consumer after an approved resend
-	Unreconciled bool  // PostgreSQL has changed since the last complete reconciliation began
+	Unreconciled bool  // PostgreSQL has changed since the last complete reconciliation that has updated the tasks
 
 	Successor int64  // the version that a roll has begun after it; 0: none
 	Kept      *int64 // the units that the roll left with it; nil until the successor has the others

@@ -38,6 +38,9 @@ func (r *Runner) updateTasks(ctx context.Context, q Request, evaluation *pgstore
 	if err != nil || !out.Report.Complete() {
 		return err
 	}
+	if err := r.Store.NoteTasksUpdated(ctx, time.Since(out.Report.StartedAt)); err != nil {
+		return err
+	}
 	return r.Store.DropAcceptances(ctx, out.Report.Outdated())
 }
 

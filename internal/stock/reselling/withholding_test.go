@@ -51,12 +51,10 @@ func TestTheGoodsOfLostOrdersStayOffSale(t *testing.T) {
 	s.unguarded(`DELETE FROM seckill.reservation_claim WHERE reservation_id IN ('` + strings.Join(buyers[:3], "', '") + `')`)
 	s.sql(`WITH lost AS (DELETE FROM shop.orders WHERE order_id = ANY ($1)) UPDATE shop.stock SET sold = sold - 3`, buyers[:3])
 	s.sql(`INSERT INTO seckill.manual_task (kind, cause, count, state) VALUES ('postgres_changed', 'timeline_changed', 1, 'resolved')`)
-	s.sql(`INSERT INTO seckill.reconcile_run (run_id, mode, started_at, started_by, verdict, selection)
-		VALUES ('failed', 'quick', now(), 'test', 'incomplete', '{}'), ('other', 'deep', now(), 'test', 'consistent', '{"activity": "other"}')`)
-	s.want(s.twice(), "", 4) // before a reconciliation has found them
+	s.sql(`INSERT INTO seckill.reconcile_run (run_id, mode, started_at, started_by, verdict) VALUES ('by hand', 'deep', now(), 'test', 'drift')`)
+	s.want(s.twice(), "", 4) // before they have a task
 
 	s.must(s.postgres.ReportTasks(t.Context(), s.compare(reconcile.Options{Deep: true}).Tasks(nil)))
-	s.sql(`INSERT INTO seckill.reconcile_run (run_id, mode, started_at, started_by, verdict) VALUES ('r', 'deep', now(), 'test', 'drift')`)
 	s.want(s.twice(), "", 4)
 
 	s.orderRegularly(2)
@@ -65,11 +63,29 @@ func TestTheGoodsOfLostOrdersStayOffSale(t *testing.T) {
 	s.cancel(buyers[3:8]...)
 	s.want(s.twice(), "returned=5", 7)
 
+	s.must(s.postgres.NoteTasksUpdated(t.Context(), 0))
 	s.sql(`INSERT INTO seckill.audit_log (actor, action, scope, subject, detail)
 		SELECT 'test', 'repair_started', scope, unnest($1::text[]), jsonb_build_object('kind', kind, 'action', 'resend')
 		FROM seckill.manual_task WHERE kind = 'order_created_without_order'`, buyers[:3])
 	s.sql(`UPDATE seckill.manual_task SET state = 'resolved' WHERE kind = 'order_created_without_order'`)
 	s.want(s.twice(), "", 7) // while their resent messages wait for the consumer
+}
+
+// A deleted order looks like a lost one until a reconciliation has told them apart.
+func TestResellingWaitsForTheTasksAfterAFailover(t *testing.T) {
+	s := newWarehouse(t, 20, 100, freeColumn)
+	buyers := s.sell(10)
+	s.want(s.twice(), "", 10)
+
+	s.sql(`WITH archived AS (DELETE FROM shop.orders WHERE order_id = $1) UPDATE shop.stock SET sold = sold - 1`, buyers[0])
+	s.sql(`INSERT INTO seckill.manual_task (kind, cause, count, state) VALUES ('postgres_changed', 'timeline_changed', 1, 'resolved')`)
+	s.cancel(buyers[1:3]...)
+
+	s.must(s.postgres.NoteTasksUpdated(t.Context(), time.Hour))
+	s.want(s.twice(), "", 10)
+
+	s.must(s.postgres.NoteTasksUpdated(t.Context(), 0))
+	s.want(s.twice(), "returned=2", 12)
 }
 
 // Beside regular orders the daemon withholds every few seconds, so a PostgreSQL failover is likely to lose such an entry.

@@ -159,18 +159,6 @@ func timesMoved(before, after reservation.Version, actor, reason string) AuditEn
 const bucketColumns = `s.bucket_id, s.initial, s.confirmed_at IS NOT NULL, s.retention_until <= clock_timestamp() + $3,
 	(extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL, s.added - s.withdrawn`
 
-const tagOfBucket = `'a:' || s.activity_id || ':s:' || s.sku_id || ':v:' || s.activity_version || ':b:' || s.bucket_id`
-
-// lostOrdersOfBucket counts the orders of the bucket s that PostgreSQL has lost. They await an operator, or the consumer after a resend.
-const lostOrdersOfBucket = `(SELECT coalesce(sum(count), 0)::bigint FROM seckill.manual_task
-	WHERE kind = '` + reconcile.CheckOrderCreatedWithoutOrder + `' AND state IN ('open', 'approved') AND scope = ` + tagOfBucket + `)
-	+ (SELECT count(DISTINCT subject) FROM ` + approvedRecreations + ` AND scope = ` + tagOfBucket + `
-	     AND (SELECT outcome FROM seckill.reservation_claim WHERE reservation_id = subject COLLATE "C") IS NULL)`
-
-// changedSinceReconciliation asks whether PostgreSQL has failed over or been restored since the last complete reconciliation began.
-const changedSinceReconciliation = `EXISTS (SELECT FROM seckill.manual_task WHERE scope = '' AND kind = '` + reservation.TaskPostgresChanged + `'
-	AND last_seen_at > coalesce((` + lastCompleteStart + `), '-infinity'))`
-
 // newestFirst is the versions n, with the condition of the index that has each activity's newest at one end.
 const newestFirst = `seckill.scope_allocation AS n WHERE n.total >= 0`
 

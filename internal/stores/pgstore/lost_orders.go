@@ -1,0 +1,33 @@
+package pgstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reservation"
+)
+
+const tagOfBucket = `'a:' || s.activity_id || ':s:' || s.sku_id || ':v:' || s.activity_version || ':b:' || s.bucket_id`
+
+// lostOrdersOfBucket counts the orders of the bucket s that PostgreSQL has lost. They await an operator, or the consumer after a resend.
+const lostOrdersOfBucket = `(SELECT coalesce(sum(count), 0)::bigint FROM seckill.manual_task
+	WHERE kind = '` + reconcile.CheckOrderCreatedWithoutOrder + `' AND state IN ('open', 'approved') AND scope = ` + tagOfBucket + `)
+	+ (SELECT count(DISTINCT subject) FROM ` + approvedRecreations + ` AND scope = ` + tagOfBucket + `
+	     AND (SELECT outcome FROM seckill.reservation_claim WHERE reservation_id = subject COLLATE "C") IS NULL)`
+
+const subjectTasksUpdated = "tasks updated"
+
+// changedSinceReconciliation asks whether PostgreSQL has failed over or been restored since the run of [Store.NoteTasksUpdated] began.
+const changedSinceReconciliation = `EXISTS (SELECT FROM seckill.manual_task WHERE scope = '' AND kind = '` + reservation.TaskPostgresChanged + `'
+	AND last_seen_at > coalesce((SELECT seen_at FROM seckill.observation WHERE subject = '` + subjectTasksUpdated + `'), '-infinity'))`
+
+// NoteTasksUpdated records that a complete reconciliation, which began so long ago, has stored its tasks.
+// Orders that were lost before then have theirs.
+func (s *Store) NoteTasksUpdated(ctx context.Context, beganAgo time.Duration) error {
+	_, err := s.pool.Exec(ctx, `
+		INSERT INTO seckill.observation AS o (subject, seen_at, value) VALUES ($1, clock_timestamp() - $2::interval, '{}')
+		ON CONFLICT (subject) DO UPDATE SET seen_at = greatest(o.seen_at, excluded.seen_at)`, subjectTasksUpdated, beganAgo)
+
+	return failed("note that the tasks are up to date", err)
+}
