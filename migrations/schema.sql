@@ -551,6 +551,7 @@ CREATE TABLE seckill.scope_allocation (
     CONSTRAINT scope_allocation_withheld_check CHECK (withheld >= 0)
 );
 CREATE INDEX scope_allocation_newest ON seckill.scope_allocation USING btree (activity_id, activity_version) WHERE total >= 0;
+CREATE INDEX scope_allocation_unknown ON seckill.scope_allocation USING btree (activity_id) WHERE quota_unknown;
 CREATE CONSTRAINT TRIGGER revoke_quota AFTER UPDATE OF kept ON seckill.scope_allocation DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION seckill.revoke_quota();
 GRANT INSERT, SELECT, UPDATE ON seckill.scope_allocation TO seckill_daemon;
 GRANT INSERT, SELECT, UPDATE ON seckill.scope_allocation TO seckill_operator;

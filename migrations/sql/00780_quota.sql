@@ -10,6 +10,8 @@ SELECT seckill.lock_for_migration('ACCESS EXCLUSIVE', 'seckill.reservation_claim
 
 ALTER TABLE seckill.scope_allocation ADD COLUMN quota_unknown boolean NOT NULL DEFAULT false;
 COMMENT ON COLUMN seckill.scope_allocation.quota_unknown IS 'Redis has units that the journal may have lost, so no order is refused.';
+-- The daemon looks for them every few seconds, among all past sales.
+CREATE INDEX scope_allocation_unknown ON seckill.scope_allocation (activity_id) WHERE quota_unknown;
 ALTER TABLE seckill.server_identity ADD COLUMN acted_at timestamptz;
 COMMENT ON COLUMN seckill.server_identity.acted_at IS 'The last check by a daemon in act mode.';
 
