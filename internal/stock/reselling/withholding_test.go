@@ -82,7 +82,7 @@ func TestResellingWaitsForTheTasksAfterAFailover(t *testing.T) {
 	s.cancel(buyers[1:3]...)
 
 	s.must(s.postgres.NoteTasksUpdated(t.Context(), time.Hour))
-	s.want(s.twice(), "", 10)
+	s.want(s.twice(), "grace=2", 10)
 
 	s.must(s.postgres.NoteTasksUpdated(t.Context(), 0))
 	s.want(s.twice(), "returned=2", 12)
