@@ -27,6 +27,18 @@ func (s *sale) routineRepair() *reconcile.Report {
 	})
 }
 
+// buyAndLoseInRedis makes a purchase of which a Redis failover leaves only the order. The earlier buyer's survives.
+func (s *sale) buyAndLoseInRedis(buyer, earlier string) {
+	s.t.Helper()
+
+	promote := s.replica(earlier)
+	s.buy(s.scope, buyer)
+	promote()
+
+	keys := reservation.DefaultKeyspace
+	s.do("del", keys.Reservation(s.scope, buyer), keys.User(s.scope, buyer), keys.Request(s.scope, buyer))
+}
+
 // In this sale a failover has lost eve's purchase, so joe has her unit. The quota has admitted him, because ann has cancelled.
 func admittedInACancelledOrdersPlace(t *testing.T) *sale {
 	t.Helper()
@@ -35,12 +47,7 @@ func admittedInACancelledOrdersPlace(t *testing.T) *sale {
 		s.buy(s.scope, name)
 	}
 
-	promote := s.replica("tim")
-	s.buy(s.scope, "eve")
-	promote()
-	keys := reservation.DefaultKeyspace
-	s.do("del", keys.Reservation(s.scope, "eve"), keys.User(s.scope, "eve"), keys.Request(s.scope, "eve"))
-
+	s.buyAndLoseInRedis("eve", "tim")
 	s.cancel("ann")
 	s.buy(s.scope, "joe")
 
@@ -65,12 +72,7 @@ func TestALatePaymentBeyondTheQuotaLeavesOtherOrdersTheirTime(t *testing.T) {
 	s.cancel("ann")
 	s.want(s.twice(), "returned=1", 1)
 
-	promote := s.replica("bob")
-	s.buy(s.scope, "tim")
-	promote()
-	keys := reservation.DefaultKeyspace
-	s.do("del", keys.Reservation(s.scope, "tim"), keys.User(s.scope, "tim"), keys.Request(s.scope, "tim"))
-
+	s.buyAndLoseInRedis("tim", "bob")
 	s.cancel("bob")
 	s.buy(s.scope, "joe")
 	s.pay("ann")
