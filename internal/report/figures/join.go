@@ -22,6 +22,8 @@ type Share struct {
 	Surplus  Count // what that version got beyond the sale's units
 	Carried  Count // units that have come from rolled versions after the roll
 	Resold   Count // units of a rolled version's cancelled orders that operators have added to a later one
+
+	Delivered Count // the added units that do not come from earlier versions
 }
 
 // Join returns the share of each version of a SKU. The versions are sorted by number.
@@ -38,11 +40,12 @@ func Join(stock Stock, versions []Counted) []Share {
 		share.Units = stock.withOrigins(v)
 		share.Carried, _ = stock.adjusted(number, transfer.Carried)
 
-		added := share.Units.Added
+		advised := min(Count(stock.Advised(number)), share.Units.Added)
+		share.Delivered = share.Units.Added - advised
 		for _, earlier := range predecessors[number] {
-			resold := earlier.withdrawHeld(added)
+			resold := earlier.withdrawHeld(advised)
 			share.Carried += resold
-			added -= resold
+			advised -= resold
 		}
 
 		if successor, rolled := successorOf(v, versions); rolled {
@@ -156,8 +159,7 @@ func (s Stock) handOver(share *Share, v Counted, next Count) {
 
 // withdrawHeld withdraws up to limit units that a rolled version's cancelled orders hold, and returns their number.
 //
-// Nothing records why units were added, so a later addition counts as these first, as it does in `status`. If a sale of 100 has
-// 3 such units and then gets 10, those 3 are withdrawn, and the total is 107.
+// If a sale of 100 has 3 such units, and an operator adds them to the next version, the total stays 100.
 func (s *Share) withdrawHeld(limit Count) Count {
 	units := min(s.Units.HeldByCancelled, limit)
 	if units <= 0 {

@@ -19,7 +19,8 @@ type modelSKU struct {
 	orders    []Orders
 
 	added, sold, cancelled, available int64
-	held, addedTo                     map[int]int64 // by the index of the version
+	offeredAgain                      int64
+	held                              map[int]int64 // by the index of the version
 }
 
 const modelUnits = 3
@@ -27,7 +28,6 @@ const modelUnits = 3
 func (m *modelSKU) open(units int64) {
 	if m.orders == nil {
 		m.held = map[int]int64{}
-		m.addedTo = map[int]int64{}
 	}
 
 	scope := reservation.Scope{ActivityID: "a", SKUID: "s", Version: int64(len(m.orders) + 1)}
@@ -60,7 +60,8 @@ func (m *modelSKU) play(event string) bool {
 	case "deliver":
 		m.supply("", 0)
 		m.added++
-		m.addedTo[last]++
+	case "offer":
+		return m.offerHeld()
 	case "roll":
 		m.stock.Scopes[last].Successor, m.stock.Scopes[last].Moved = int64(last+2), true
 		m.stock.Scopes[last].State = reservation.ScopeClosed
@@ -92,17 +93,20 @@ func (m *modelSKU) cancelOldest(resell bool) bool {
 	return false
 }
 
-// resoldByAdditions counts the added units that stand for those of an earlier version's cancelled orders.
-func (m *modelSKU) resoldByAdditions() (resold int64) {
-	var held int64
-
-	for i := range m.orders {
-		units := min(held, m.addedTo[i])
-		resold += units
-		held += m.held[i] - units
+// offerHeld adds the unit of an earlier version's cancelled order, as `status` advises.
+func (m *modelSKU) offerHeld() bool {
+	for i := range len(m.orders) - 1 {
+		if m.held[i] == 0 {
+			continue
+		}
+		m.supply("", 0)
+		m.stock.Adjustments[len(m.stock.Adjustments)-1].Reason = "earlier-round-1"
+		m.held[i]--
+		m.added++
+		m.offeredAgain++
+		return true
 	}
-
-	return resold
+	return false
 }
 
 // withoutRolledKeys is the SKU after Redis has lost its rolled versions.
@@ -140,7 +144,7 @@ func TestARollChangesNoFigure(t *testing.T) {
 			}
 		}
 		want := Units{Offered: modelUnits, Added: Count(m.added), Sold: Count(m.sold), Unpaid: Count(m.sold), Left: Count(m.available)}
-		want.Withdrawn = Count(m.resoldByAdditions())
+		want.Withdrawn = Count(m.offeredAgain)
 		want.HeldByCancelled = want.Total() - want.Sold - want.Left
 		table, first := m.table(), m.stock.Scopes[0].Scope.VersionID()
 		if got := table.Chain(first); got.Units != want || got.Buyers.Cancelled != Count(m.cancelled) {
@@ -153,7 +157,7 @@ func TestARollChangesNoFigure(t *testing.T) {
 			t.Fatalf("%v: the last version has %d of the %d available units", history, left, want.Left)
 		}
 		if len(history) < longest {
-			for _, event := range []string{"sell", "cancel", "resell", "deliver", "roll"} {
+			for _, event := range []string{"sell", "cancel", "resell", "deliver", "offer", "roll"} {
 				explore(append(slices.Clip(history), event))
 			}
 		}

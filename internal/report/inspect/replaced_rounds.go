@@ -3,7 +3,6 @@ package inspect
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/rules/ledger"
@@ -156,7 +155,7 @@ func (k *skuRounds) mayHaveLeftover(stocks map[reservation.VersionID]pgstore.Ver
 
 	return slices.ContainsFunc(k.versions(), func(id reservation.VersionID) bool {
 		old := stocks[id]
-		return old.HasRow && old.Row != current.Row && old.Row.Sold < old.Quota
+		return old.HasRow && old.Row.Sold < old.Quota
 	})
 }
 
@@ -177,7 +176,7 @@ func completeRounds(ctx context.Context, store *pgstore.Store, skus []skuRounds)
 			round := &k.rounds[j]
 			round.Available = k.available[round.Number]
 			round.Added, _ = byOperators(round.Number, stocks[i].Adjustments)
-			round.Advised, _ = byOperators(round.Number, advised(stocks[i].Adjustments))
+			round.Advised = stocks[i].Advised(round.Number)
 
 			if round.Number == k.current.Version || k.rounds.FreedWithoutOrder(*round) == 0 {
 				continue
@@ -195,13 +194,6 @@ func completeRounds(ctx context.Context, store *pgstore.Store, skus []skuRounds)
 	}
 
 	return nil
-}
-
-// advisedReason begins the reason of the addition that `status` advises.
-const advisedReason = "earlier-round-"
-
-func advised(all []pgstore.Adjustment) []pgstore.Adjustment {
-	return slices.DeleteFunc(slices.Clone(all), func(a pgstore.Adjustment) bool { return !strings.HasPrefix(a.Reason, advisedReason) })
 }
 
 // byOperators adds up the units that operators have added to a version, also with `--follow`, and those that they have withdrawn.

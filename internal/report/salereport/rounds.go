@@ -15,6 +15,7 @@ type round struct {
 	last     *version
 	units    figures.Units
 	returned figures.Count // units of cancelled orders that went back on sale
+	fresh    figures.Count // added units that do not come from earlier rounds
 	opened   bool          // gateways were sent to it
 	covered  bool          // a consistent reconciliation has found orders beyond a quota
 
@@ -24,7 +25,7 @@ type round struct {
 }
 
 // addToRound adds a version to the round of its predecessor, or begins one. The versions come in order.
-func addToRound(rounds []*round, v *version, share tally) []*round {
+func addToRound(rounds []*round, v *version, share tally, delivered figures.Count) []*round {
 	at := slices.IndexFunc(rounds, func(r *round) bool { return r.last.buckets[0].Successor == v.Version })
 	if at < 0 {
 		at = len(rounds)
@@ -34,6 +35,7 @@ func addToRound(rounds []*round, v *version, share tally) []*round {
 	r := rounds[at]
 	r.last = v
 	r.units.Add(share.Units)
+	r.fresh += delivered
 	r.returned += max(share.Daemon.Returned, 0)
 	r.opened = r.opened || !v.buckets[0].CurrentSince.IsZero()
 
@@ -75,7 +77,7 @@ func correctRounds(rounds []*round) (correction figures.Units) {
 	var left figures.Count // by replaced rounds, and not offered again yet
 
 	for i, r := range rounds {
-		units := max(r.units.Total(), 0)
+		units := max(r.units.Total()-r.fresh, 0)
 		beyondLeft := max(units-left, 0)
 		left = max(left-units, 0)
 

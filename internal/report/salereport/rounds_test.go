@@ -44,6 +44,19 @@ func TestRoundsCountEachUnitOnce(t *testing.T) {
 	}
 }
 
+func TestADeliveryToALaterRoundLeavesHeldUnitsHeld(t *testing.T) {
+	t.Parallel()
+
+	for delivered := range figures.Count(6) {
+		got := sumOfRounds(
+			&round{units: figures.Units{Offered: 20, Sold: 2, HeldByCancelled: 3, Left: 15}},
+			&round{units: figures.Units{Offered: 15, Added: delivered, Left: 15 + delivered}, fresh: delivered})
+		if got.Total() != 20+delivered || got.HeldByCancelled != 3 {
+			t.Errorf("%d delivered: %+v", delivered, got)
+		}
+	}
+}
+
 func TestOnlyALatePaymentExplainsARoundsExcessOrder(t *testing.T) {
 	t.Parallel()
 
@@ -68,7 +81,7 @@ func TestAWriteOffInARowOfItsOwnCoversNoEarlierOversale(t *testing.T) {
 		sku.stock.RowServedEarlier = map[int64]bool{0: shared}
 		v := &version{sku: &sku, buckets: []pgstore.RegisteredScope{{}}}
 
-		if got := addToRound(nil, v, tally{Units: figures.Units{Withdrawn: 1, Withheld: 1}})[0].lacked; got != want {
+		if got := addToRound(nil, v, tally{Units: figures.Units{Withdrawn: 1, Withheld: 1}}, 0)[0].lacked; got != want {
 			t.Errorf("shared row %t: %d units can cover a late payment, want %d", shared, got, want)
 		}
 	}

@@ -96,7 +96,7 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 		if s.isDropped(v, &c) {
 			drop(&sku, v, &c)
 		} else {
-			rounds = addToRound(rounds, v, c.tally)
+			rounds = addToRound(rounds, v, c.tally, share.Delivered)
 		}
 		total.add(c.tally)
 		sku.Verdict = worse(sku.Verdict, c.Reconciliation.Verdict)

@@ -57,14 +57,16 @@ func (r Rounds) stock() *Row {
 	return sum
 }
 
-// sharesRow reports whether two rounds show the same row. Equal counters are separate if each counts just its round's orders.
-func (r Round) sharesRow(other Round) bool {
-	if other.Row == nil || *r.Row != *other.Row {
+// sharesRow reports whether a round shows the same row as an earlier one. Equal rows are separate if each counts just its
+// round's orders. A counter of 0 fits either way, so the total must then be just what a roll has left the earlier round.
+func (r Round) sharesRow(earlier Round) bool {
+	if r.Row == nil || earlier.Row == nil || *r.Row != *earlier.Row {
 		return false
 	}
 
-	countsOwnOrders := r.Row.Sold > 0 && r.Row.Sold == r.Standing() && r.Row.Sold == other.Standing()
-	return !countsOwnOrders
+	countsOwnOrders := r.Row.Sold == r.Standing() && r.Row.Sold == earlier.Standing()
+	wasDivided := earlier.Rolled && earlier.Quota > 0 && r.Row.Total == earlier.Quota
+	return !countsOwnOrders || (r.Row.Sold == 0 && !wasDivided)
 }
 
 // SoldWithoutOrder is the counters minus the orders, over all rounds. counted is false without a counter.
@@ -177,7 +179,7 @@ func (r Rounds) cancelledLess(added func(later Round) int64) (cancelled, restock
 
 // hasOwnRow reports whether the stock view shows a counter for a replaced round that is not the current round's.
 func (r Round) hasOwnRow(current Round) bool {
-	return r.Row != nil && !r.Row.HasFree && (current.Row == nil || *r.Row != *current.Row)
+	return r.Row != nil && !r.Row.HasFree && !current.sharesRow(r)
 }
 
 // heldByCancelled is the units of a replaced round that stay with cancelled orders. Those that went back on sale do not

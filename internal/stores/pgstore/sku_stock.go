@@ -3,6 +3,7 @@ package pgstore
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -31,6 +32,19 @@ type Adjustment struct {
 	Units         int64 // below zero for a withdrawal
 	Actor, Reason string
 	At            time.Time // of the last
+}
+
+// advisedReason begins the reason of the addition that `status` advises.
+const advisedReason = "earlier-round-"
+
+// Advised counts the units of earlier versions' cancelled orders that operators have added to a version, as `status` advises.
+func (s SKUStock) Advised(version int64) (units int64) {
+	for _, a := range s.Adjustments {
+		if a.Version == version && strings.HasPrefix(a.Reason, advisedReason) {
+			units += max(a.Units, 0)
+		}
+	}
+	return units
 }
 
 // StockOfSKUs reads the stock of some SKUs of an activity at one instant. It leaves out those that are not registered.
