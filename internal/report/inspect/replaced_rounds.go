@@ -3,6 +3,7 @@ package inspect
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/rules/ledger"
@@ -177,23 +178,40 @@ func completeRounds(ctx context.Context, store *pgstore.Store, skus []skuRounds)
 			round.Available = k.available[round.Number]
 			round.Added, _ = byOperators(round.Number, stocks[i].Adjustments)
 			round.Advised = stocks[i].Advised(round.Number)
-
-			if round.Number == k.current.Version || k.rounds.FreedWithoutOrder(*round) == 0 {
-				continue
-			}
-
-			id := k.current
-			id.Version = round.Number
-			if round.Claims, err = store.OrderClaims(ctx, id, k.buckets[0].ClaimsSince()); err != nil {
-				return err
-			}
 		}
 
 		_, withdrawn := byOperators(k.current.Version, stocks[i].Adjustments)
 		skus[i].withdrew = withdrawn > 0
 	}
 
-	return nil
+	return countClaims(ctx, store, skus)
+}
+
+// countClaims does so for the replaced rounds whose orders the shop may have deleted.
+func countClaims(ctx context.Context, store *pgstore.Store, skus []skuRounds) error {
+	var rounds []*ledger.Round
+	var versions []reservation.VersionID
+	var since []time.Time
+
+	for _, k := range skus {
+		for i, round := range k.rounds.Replaced() {
+			if k.rounds.FreedWithoutOrder(round) > 0 {
+				rounds = append(rounds, &k.rounds[i])
+				versions = append(versions, reservation.VersionID{ActivityID: k.current.ActivityID, SKUID: k.current.SKUID, Version: round.Number})
+				since = append(since, k.buckets[0].ClaimsSince())
+			}
+		}
+	}
+	if len(rounds) == 0 {
+		return nil
+	}
+
+	claims, err := store.OrderClaims(ctx, versions, slices.MinFunc(since, time.Time.Compare))
+	for i, n := range claims {
+		rounds[i].Claims = n
+	}
+
+	return err
 }
 
 // byOperators adds up the units that operators have added to a version, also with `--follow`, and those that they have withdrawn.

@@ -54,13 +54,15 @@ type unfinishedRoll struct {
 }
 
 // readRolls finds the unfinished rolls, by the version that has the units. It reads their rows again, since the
-// daemon's copy of the registry does not show that a roll was called off.
+// daemon's copy of the registry may not show yet that a roll has begun, or was called off.
 func (f *facts) readRolls(ctx context.Context) error {
 	f.rolls = map[reservation.VersionID]unfinishedRoll{}
 	seen := map[reservation.VersionID]bool{}
 	for i, s := range f.Scopes {
 		old := reservation.VersionID{ActivityID: s.Scope.ActivityID, Version: s.Scope.Version}
-		if b := f.bucket(i); s.Successor == 0 || seen[old] || b.Ended() || b.Current > old.Version {
+		b := f.bucket(i)
+		mayRoll := s.Successor != 0 || (b.Redis.Configured() && string(b.Redis.State) != s.State)
+		if !mayRoll || seen[old] || b.Ended() || b.Current > old.Version {
 			continue
 		}
 		seen[old] = true

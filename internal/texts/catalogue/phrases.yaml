@@ -599,9 +599,9 @@ harm.lacking_step:
   zh: 普通订单或报损可能正在占用该秒杀的库存，且快于 Redis 的跟随速度。请运行 `reconciler reconcile {flags}`，并按其建议处理。
 harm.doctor_step:
   en: >-
-    The cause is unknown. Run `reconciler doctor`, and check below the summary in `reconciler status` for what is blocking
-    the units.
-  zh: 原因不明。请运行 `reconciler doctor`，并在 `reconciler status` 的输出中查看这些库存在等什么。
+    If you have just fixed a problem, wait 30 seconds for the next count. Otherwise the cause is unknown: run
+    `reconciler doctor`, and check below the summary in `reconciler status` for what is blocking the units.
+  zh: 如果你刚处理完一个问题，请等待 30 秒后的下一次统计。否则原因不明，请运行 `reconciler doctor`，并在 `reconciler status` 的输出中查看这些库存在等什么。
 harm.throttled_step:
   en: >-
     The daemon is throttling its releases so that purchases stay fast. They speed up when buyer traffic falls, or when Redis
