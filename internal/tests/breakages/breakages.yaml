@@ -1376,7 +1376,7 @@
 - name: let an approval beyond the limit pass every halt
   file: compensator/max_release.go
   find: " && (passesHalt || !u.Halted)"
-  replace: ""
+  replace: " && (passesHalt || true)"
   package: internal/daemon
   test: TestOneApprovalReleasesAllDeclinedBuyersThatWait
 
