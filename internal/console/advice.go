@@ -12,6 +12,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/stock/approval"
 	"github.com/seckill/reconciler/internal/stock/sales"
+	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -178,10 +179,24 @@ func (c command) saleButton(verb string) button {
 		return c.rescheduleButton(page+"/reschedule", query)
 	case "supply":
 		if !query.Has("bucket") { // the form spreads the units over all buckets
-			return button{verb, page + "#supply", true}
+			return c.supplyButton(page)
 		}
 	}
 	return button{}
+}
+
+// supplyButton passes on an advised number with its reason, by which reports tell those units from a delivery.
+func (c command) supplyButton(page string) button {
+	units := c.flags.Get("add")
+	if _, err := strconv.Atoi(units); err != nil { // a placeholder
+		return button{"supply", page + "#supply", true}
+	}
+
+	query := url.Values{"action": {"add"}, "units": {units}}
+	if reason := c.flags.Get("reason"); pgstore.IsAdvised(reason) {
+		query.Set("reason", reason)
+	}
+	return button{"supply", withQuery(page+"/supply", query), true}
 }
 
 func (c command) rescheduleButton(page string, query url.Values) button {

@@ -3,6 +3,7 @@
 package console_test
 
 import (
+	"html"
 	"strings"
 	"testing"
 
@@ -36,7 +37,15 @@ func TestPagesAdviseAddingTheUnitsOfARolledVersion(t *testing.T) {
 	stacktest.Await(t, "a new reading, since a slow one is reused", func() bool { return !strings.Contains(v.page("/"), "lower the total") })
 	reads(t, v.page("/"), "3 units of orders")
 
-	reads(t, v.press(v.page(versionPath(next)+"/supply?action=add&units=3"), "add", "cancelled"), "Stock adjusted")
+	advised := versionPath(next) + "/supply?action=add&reason=earlier-round-1&units=3"
+	if !strings.Contains(html.UnescapeString(v.page(versionPath(next))), advised) {
+		t.Errorf("no button leads to %s", advised)
+	}
+	preview := v.page(advised)
+	if !strings.Contains(preview, `value="earlier-round-1"`) {
+		t.Error("the form lacks the advised reason")
+	}
+	reads(t, v.press(preview, "add", "earlier-round-1"), "Stock adjusted")
 	reads(t, v.page(versionPath(next)), "!in an earlier round", "Available 47")
 	reads(t, v.page(s.activityPath()), "Sold 3 Total: 250")
 

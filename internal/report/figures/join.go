@@ -23,7 +23,7 @@ type Share struct {
 	Carried  Count // units that have come from rolled versions after the roll
 	Resold   Count // units of a rolled version's cancelled orders that operators have added to a later one
 
-	Delivered Count // the added units that do not come from earlier versions
+	Delivered Count // the added units that do not come from earlier versions, less those that operators have withdrawn
 }
 
 // Join returns the share of each version of a SKU. The versions are sorted by number.
@@ -41,7 +41,7 @@ func Join(stock Stock, versions []Counted) []Share {
 		share.Carried, _ = stock.adjusted(number, transfer.Carried)
 
 		advised := min(Count(stock.Advised(number)), share.Units.Added)
-		share.Delivered = share.Units.Added - advised
+		share.Delivered = max(share.Units.Added-advised-(share.Units.Withdrawn-share.Units.Withheld), 0)
 		for _, earlier := range predecessors[number] {
 			resold := earlier.withdrawHeld(advised)
 			share.Carried += resold

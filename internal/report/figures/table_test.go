@@ -203,3 +203,15 @@ func TestALostVersionIgnoresACountFromBeforeTheLoss(t *testing.T) {
 		t.Errorf("%d of 2 sold units pass for a count", got.Units.Sold)
 	}
 }
+
+func TestADeliveryCountsOnlyUntilItIsWithdrawn(t *testing.T) {
+	t.Parallel()
+
+	for withdrawn := range int64(8) {
+		bucket := pgstore.RegisteredScope{Total: 18, Added: 5, Withdrawn: withdrawn}
+		share := Join(Stock{}, []Counted{{Buckets: []pgstore.RegisteredScope{bucket}}})[0]
+		if want := Count(max(5-withdrawn, 0)); share.Delivered != want {
+			t.Errorf("5 added and %d withdrawn: %d delivered, want %d", withdrawn, share.Delivered, want)
+		}
+	}
+}

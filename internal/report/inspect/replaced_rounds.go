@@ -156,7 +156,7 @@ func (k *skuRounds) mayHaveLeftover(stocks map[reservation.VersionID]pgstore.Ver
 
 	return slices.ContainsFunc(k.versions(), func(id reservation.VersionID) bool {
 		old := stocks[id]
-		return old.HasRow && old.Row.Sold < old.Quota
+		return id != k.current && old.HasRow && old.Row.Sold < old.Quota
 	})
 }
 

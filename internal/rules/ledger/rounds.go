@@ -178,8 +178,15 @@ func (r Rounds) cancelledLess(added func(later Round) int64) (cancelled, restock
 }
 
 // hasOwnRow reports whether the stock view shows a counter for a replaced round that is not the current round's.
+// Without a roll, an equal one may be the SKU's only row, which the shop has reset.
 func (r Round) hasOwnRow(current Round) bool {
-	return r.Row != nil && !r.Row.HasFree && !current.sharesRow(r)
+	if r.Row == nil || r.Row.HasFree {
+		return false
+	}
+	if r.Rolled {
+		return !current.sharesRow(r)
+	}
+	return current.Row == nil || *r.Row != *current.Row
 }
 
 // heldByCancelled is the units of a replaced round that stay with cancelled orders. Those that went back on sale do not

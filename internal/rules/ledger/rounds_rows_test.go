@@ -23,3 +23,17 @@ func TestEqualRowsCountOnceUnlessEachMatchesItsOrders(t *testing.T) {
 		}
 	}
 }
+
+// Both rounds have 5 active orders and show a row of 20/5. The first has 3 cancelled orders too.
+func TestAnEqualRowIsARoundsOwnOnlyAfterARoll(t *testing.T) {
+	for rolled, want := range map[bool]int64{true: 3, false: 0} {
+		row := &ledger.Row{Total: 20, Sold: 5}
+		rounds := ledger.Rounds{
+			{Version: ledger.Version{Quota: 8, Rolled: rolled, Orders: ledger.Orders{Active: 5, Cancelled: 3}, Row: row}},
+			{Version: ledger.Version{Quota: 20, Orders: ledger.Orders{Active: 5}, Row: row}, Available: 15},
+		}
+		if got := rounds.CancelledOffSale().InOldRows; got != want {
+			t.Errorf("rolled %t: %d units are in an old row, want %d", rolled, got, want)
+		}
+	}
+}

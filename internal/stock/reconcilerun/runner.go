@@ -197,6 +197,9 @@ func (r *Runner) save(ctx context.Context, q Request, evaluation *pgstore.Evalua
 	if out.NotStored == nil && q.Tasks {
 		out.NotStored = r.updateTasks(ctx, q, evaluation, out)
 	}
+	if out.NotStored == nil && knowsLostOrders(q, out.Report) {
+		out.NotStored = r.Store.NoteLostOrdersKnown(ctx, time.Since(out.Report.StartedAt))
+	}
 	if !out.Report.Resumable() {
 		out.NotStored = errors.Join(out.NotStored, r.archive(out.Report))
 	}

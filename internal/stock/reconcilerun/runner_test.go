@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	goredis "github.com/redis/go-redis/v9"
+
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/devstack/saletest"
 	"github.com/seckill/reconciler/internal/devstack/servicetest"
@@ -22,8 +24,24 @@ import (
 // started returns a runner over a one-bucket version, and a function that breaks the bucket's invariant.
 func started(t *testing.T) (runner *reconcilerun.Runner, fault func()) {
 	t.Helper()
+	runner, scope := runnerWithSale(t)
+	return runner, func() {
+		if err := sharedRedis(t).HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(scope), "available", 3).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func sharedRedis(t *testing.T) goredis.UniversalClient {
+	t.Helper()
+	_, clients := saletest.Store(t, saletest.Redis(stacktest.Shared(t).Redis().Addr()), stacktest.Patience)
+	return clients.Reading
+}
+
+func runnerWithSale(t *testing.T) (*reconcilerun.Runner, reservation.Scope) {
+	t.Helper()
 	stack := stacktest.Shared(t)
-	redis, clients := saletest.Store(t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
+	redis, _ := saletest.Store(t, saletest.Redis(stack.Redis().Addr()), stacktest.Patience)
 	url := stacktest.Database(t, stack)
 	login := stacktest.LoginURL(t, stack, url, "seckill_daemon")
 	store, err := pgstore.Open(t.Context(), saletest.Postgres(login))
@@ -34,15 +52,11 @@ func started(t *testing.T) (runner *reconcilerun.Runner, fault func()) {
 	scope := stacktest.Scope(t)
 	saletest.Register(t, url, scope, 100)
 	saletest.Provision(t, redis.Writer(), scope, 100)
-	runner = &reconcilerun.Runner{
+	runner := &reconcilerun.Runner{
 		Reconciler: servicetest.New(t, redis, store).NewReconciler(), Store: store, Holder: "test", Log: slog.New(slog.DiscardHandler),
 		Locks: config.Postgres{URL: login, ConnectTimeout: stacktest.Patience},
 	}
-	return runner, func() {
-		if err := clients.Reading.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(scope), "available", 3).Err(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	return runner, scope
 }
 
 func request(o reconcile.Options) reconcilerun.Request {

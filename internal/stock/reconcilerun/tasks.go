@@ -38,10 +38,14 @@ func (r *Runner) updateTasks(ctx context.Context, q Request, evaluation *pgstore
 	if err != nil || !out.Report.Complete() {
 		return err
 	}
-	if err := r.Store.NoteTasksUpdated(ctx, time.Since(out.Report.StartedAt)); err != nil {
-		return err
-	}
 	return r.Store.DropAcceptances(ctx, out.Report.Outdated())
+}
+
+// knowsLostOrders reports whether a run has looked everywhere for lost orders, and has left none without a task.
+func knowsLostOrders(q Request, report *reconcile.Report) bool {
+	lookedEverywhere := report.Complete() && len(q.Options.Checks) == 0
+
+	return lookedEverywhere && (q.Tasks || report.Summary[reconcile.CheckOrderCreatedWithoutOrder] == 0)
 }
 
 // firing returns the tasks that the report calls for, with those for drift that has lasted.

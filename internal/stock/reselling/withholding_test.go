@@ -63,7 +63,7 @@ func TestTheGoodsOfLostOrdersStayOffSale(t *testing.T) {
 	s.cancel(buyers[3:8]...)
 	s.want(s.twice(), "returned=5", 7)
 
-	s.must(s.postgres.NoteTasksUpdated(t.Context(), 0))
+	s.must(s.postgres.NoteLostOrdersKnown(t.Context(), 0))
 	s.sql(`INSERT INTO seckill.audit_log (actor, action, scope, subject, detail)
 		SELECT 'test', 'repair_started', scope, unnest($1::text[]), jsonb_build_object('kind', kind, 'action', 'resend')
 		FROM seckill.manual_task WHERE kind = 'order_created_without_order'`, buyers[:3])
@@ -81,10 +81,10 @@ func TestResellingWaitsForTheTasksAfterAFailover(t *testing.T) {
 	s.sql(`INSERT INTO seckill.manual_task (kind, cause, count, state) VALUES ('postgres_changed', 'timeline_changed', 1, 'resolved')`)
 	s.cancel(buyers[1:3]...)
 
-	s.must(s.postgres.NoteTasksUpdated(t.Context(), time.Hour))
+	s.must(s.postgres.NoteLostOrdersKnown(t.Context(), time.Hour))
 	s.want(s.twice(), "grace=2", 10)
 
-	s.must(s.postgres.NoteTasksUpdated(t.Context(), 0))
+	s.must(s.postgres.NoteLostOrdersKnown(t.Context(), 0))
 	s.want(s.twice(), "returned=2", 12)
 }
 

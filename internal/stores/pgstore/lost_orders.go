@@ -16,18 +16,17 @@ const lostOrdersOfBucket = `(SELECT coalesce(sum(count), 0)::bigint FROM seckill
 	+ (SELECT count(DISTINCT subject) FROM ` + approvedRecreations + ` AND scope = ` + tagOfBucket + `
 	     AND (SELECT outcome FROM seckill.reservation_claim WHERE reservation_id = subject COLLATE "C") IS NULL)`
 
-const subjectTasksUpdated = "tasks updated"
+const subjectLostOrdersKnown = "lost orders known"
 
-// changedSinceReconciliation asks whether PostgreSQL has failed over or been restored since the run of [Store.NoteTasksUpdated] began.
+// changedSinceReconciliation asks whether PostgreSQL has failed over or been restored since the run of [Store.NoteLostOrdersKnown] began.
 const changedSinceReconciliation = `EXISTS (SELECT FROM seckill.manual_task WHERE scope = '' AND kind = '` + reservation.TaskPostgresChanged + `'
-	AND last_seen_at > coalesce((SELECT seen_at FROM seckill.observation WHERE subject = '` + subjectTasksUpdated + `'), '-infinity'))`
+	AND last_seen_at > coalesce((SELECT seen_at FROM seckill.observation WHERE subject = '` + subjectLostOrdersKnown + `'), '-infinity'))`
 
-// NoteTasksUpdated records that a complete reconciliation, which began so long ago, has stored its tasks.
-// Orders that were lost before then have theirs.
-func (s *Store) NoteTasksUpdated(ctx context.Context, beganAgo time.Duration) error {
+// NoteLostOrdersKnown records that each order that was lost until so long ago has its task.
+func (s *Store) NoteLostOrdersKnown(ctx context.Context, ago time.Duration) error {
 	_, err := s.pool.Exec(ctx, `
 		INSERT INTO seckill.observation AS o (subject, seen_at, value) VALUES ($1, clock_timestamp() - $2::interval, '{}')
-		ON CONFLICT (subject) DO UPDATE SET seen_at = greatest(o.seen_at, excluded.seen_at)`, subjectTasksUpdated, beganAgo)
+		ON CONFLICT (subject) DO UPDATE SET seen_at = greatest(o.seen_at, excluded.seen_at)`, subjectLostOrdersKnown, ago)
 
-	return failed("note that the tasks are up to date", err)
+	return failed("note that the lost orders are known", err)
 }

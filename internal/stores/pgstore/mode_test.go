@@ -171,7 +171,7 @@ var free = []string{
 	"ReturnedAt", "SaleReports.Save", "SaleReports.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
 
 	// What the daemon has seen, for the status summary.
-	"AddRedisNodes", "NoteRedisNodesReconciled", "NoteTasksUpdated", "RedisNodes",
+	"AddRedisNodes", "NoteRedisNodesReconciled", "NoteLostOrdersKnown", "RedisNodes",
 	"IncidentsSince", "RecordIncident", "NoteBlockedReselling", "NoteWaits", "ObservedWaits", "Observations", "LastObservations",
 	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteGateways", "NoteStockImpact", "Pauses",
 

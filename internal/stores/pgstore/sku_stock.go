@@ -34,13 +34,13 @@ type Adjustment struct {
 	At            time.Time // of the last
 }
 
-// advisedReason begins the reason of the addition that `status` advises.
-const advisedReason = "earlier-round-"
+// IsAdvised reports whether a reason is that of the addition that `status` advises.
+func IsAdvised(reason string) bool { return strings.HasPrefix(reason, "earlier-round-") }
 
 // Advised counts the units of earlier versions' cancelled orders that operators have added to a version, as `status` advises.
 func (s SKUStock) Advised(version int64) (units int64) {
 	for _, a := range s.Adjustments {
-		if a.Version == version && strings.HasPrefix(a.Reason, advisedReason) {
+		if a.Version == version && IsAdvised(a.Reason) {
 			units += max(a.Units, 0)
 		}
 	}
