@@ -51,6 +51,16 @@ rocketmq:
   # TLS for connections to name servers and brokers. Certificates are verified for both
   # reading and sending.
   tls:
+    # Whether to use TLS.
+    enabled: false
+    # PEM file of CA certificates for verifying the server; empty to use the system roots.
+    ca_file: ""
+    # PEM file of the client's certificate; empty for none.
+    cert_file: ""
+    # PEM file of the client certificate's key.
+    key_file: ""
+    # Name to verify in the server's certificate; empty to use the host being connected to.
+    server_name: ""
   # Connection timeout.
   dial_timeout: 1s
 

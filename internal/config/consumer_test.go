@@ -3,7 +3,6 @@ package config
 import (
 	"bytes"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -13,8 +12,8 @@ const consumerFile = "../../consumer.yaml"
 func generateConsumer(t *testing.T) []byte {
 	t.Helper()
 
-	listed := strings.Fields(`rocketmq rocketmq.name_servers rocketmq.topic rocketmq.consumer_group rocketmq.tag rocketmq.body rocketmq.routes
-		rocketmq.namespace rocketmq.access_key rocketmq.secret_key rocketmq.tls rocketmq.dial_timeout log log.level log.format`)
+	listed := strings.Fields(`rocketmq.name_servers rocketmq.topic rocketmq.consumer_group rocketmq.tag rocketmq.body rocketmq.routes
+		rocketmq.namespace rocketmq.access_key rocketmq.secret_key rocketmq.tls rocketmq.dial_timeout log`)
 
 	var text bytes.Buffer
 
@@ -24,7 +23,7 @@ func generateConsumer(t *testing.T) []byte {
 	writeStruct(t, &text, comments(t), reflect.ValueOf(Default()), "", func(path string) bool { return strings.HasPrefix(path, "consumer") })
 
 	text.WriteString("\n# The sections below are described from the daemon's point of view. Give them the daemon's values,\n# except for the login.\n")
-	writeStruct(t, &text, comments(t), reflect.ValueOf(Default()), "", func(path string) bool { return slices.Contains(listed, path) })
+	writeStruct(t, &text, comments(t), reflect.ValueOf(Default()), "", among(listed))
 
 	withoutReloads := strings.NewReplacer("  # A running daemon picks up changes to that file.\n", "", "  # Reloadable.\n", "")
 

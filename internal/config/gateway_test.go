@@ -18,6 +18,15 @@ var sharedWithGateway = strings.Fields(`redis.addrs redis.mode redis.db redis.ke
 	rocketmq.name_servers rocketmq.topic rocketmq.tag rocketmq.key rocketmq.body rocketmq.properties rocketmq.routes rocketmq.producer_group
 	rocketmq.namespace rocketmq.access_key rocketmq.secret_key rocketmq.tls rocketmq.send_timeout scanner.send_grace log`)
 
+// among selects the listed settings, with the sections around them and the settings within them.
+func among(settings []string) func(path string) bool {
+	return func(path string) bool {
+		return slices.ContainsFunc(settings, func(listed string) bool {
+			return strings.HasPrefix(listed+".", path+".") || strings.HasPrefix(path, listed+".")
+		})
+	}
+}
+
 func generateGateway(t *testing.T) []byte {
 	t.Helper()
 	var own, shared bytes.Buffer
@@ -30,11 +39,7 @@ func generateGateway(t *testing.T) []byte {
 # The sections below are described from the daemon's point of view. Give them the daemon's values,
 # except for the logins: the gateway needs only the Redis user seckill-gateway and the permission to send.
 `)
-	writeStruct(t, &shared, comments(t), reflect.ValueOf(Default()), "", func(path string) bool {
-		return slices.ContainsFunc(sharedWithGateway, func(listed string) bool {
-			return strings.HasPrefix(listed+".", path+".") || strings.HasPrefix(path, listed+".")
-		})
-	})
+	writeStruct(t, &shared, comments(t), reflect.ValueOf(Default()), "", among(sharedWithGateway))
 	text := strings.ReplaceAll(own.String()+shared.String(), "A running daemon picks up", "A running gateway picks up")
 	return []byte(strings.Replace(text, "# Reloadable.\n  send_grace", "send_grace", 1))
 }
