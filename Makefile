@@ -52,6 +52,8 @@ WITH_TEST_STACK := $(DEVSTACK) with --dir .run/test --for-tests --
 WITH_UNTUNED_STACK := DEVSTACK_TEST_DIR='$(CURDIR)/.run/untuned' $(DEVSTACK) with --dir .run/untuned --for-tests --untuned --
 # Most tests wait for a service, so more of them run at a time than two cores would suggest.
 SIDE_BY_SIDE    := -p 3 -parallel 4 -timeout 60m
+# A slow test runs its own servers and buyers. Twelve at a time starve each other until their daemons time out.
+FEW_AT_A_TIME   := -p 2 -parallel 3 -timeout 60m
 
 .PHONY: help
 help: ## list the targets
@@ -136,7 +138,7 @@ endif
 ONLY ?=
 .PHONY: test-slow
 test-slow: $(DEVSTACK) ## run the slow tests: crashes, failovers, the demo, simulations (ONLY=.ci/slow-tests: those of CI)
-	@$(SUITE) --tier slow $(if $(ONLY),--only $(ONLY)) $(PKG) -- $(SIDE_BY_SIDE) $(TESTFLAGS)
+	@$(SUITE) --tier slow $(if $(ONLY),--only $(ONLY)) $(PKG) -- $(FEW_AT_A_TIME) $(TESTFLAGS)
 
 PARTS ?= postgres redis setups
 .PHONY: test-matrix

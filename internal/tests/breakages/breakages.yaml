@@ -947,9 +947,9 @@
   test: TestRandomHistoriesNeitherOversellNorHideUnits
 
 - name: put a delivery on sale without an operator
-  file: internal/stock/allocator/correct.go
-  find: "\tif err == nil && p.Withhold > 0 {"
-  replace: "\tif p.Deliver = p.Seen.Delivered(true); err == nil {"
+  file: internal/stock/reselling/follow.go
+  find: "allocator.Plan{Move: move,"
+  replace: "allocator.Plan{Move: move, Deliver: r.Delivered(true),"
   package: internal/stock/reselling
   test: TestRedisFollowsTheShopsTotal
 

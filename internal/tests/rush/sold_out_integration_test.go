@@ -150,7 +150,7 @@ func TestUnmarkedCrowdInTheGuidesLoopEndsCheaply(t *testing.T) {
 		for range 3 {
 			s.addGateway(client.Options{})
 		}
-		time.AfterFunc(time.Second, func() { s.server.stall(150 * time.Millisecond) })
+		time.AfterFunc(time.Second, func() { s.server.stall(300 * time.Millisecond) }) // a crowd may wait out a shorter one
 
 		var repeaters atomic.Int64
 		buyers := s.arrive(unmarked(func(b *buyer) {

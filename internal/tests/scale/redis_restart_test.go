@@ -26,6 +26,7 @@ func TestARestartedNodeIsReadInFewRoundTrips(t *testing.T) {
 	s.base.Config.Redis.Addrs = []string{proxy.Addr()}
 	s.base.Config.Reconcile.Settle = 0
 	s.base.Config.Reconcile.QuickLimit = time.Hour // the test counts round trips, however slow the machine is
+	s.base.Config.Redis.BusyPercent = 100          // or other tests' load on the shared server would shorten them
 
 	d := s.openDaemon(config.ModeAct)
 	tripsOf := func(job string) int64 {
