@@ -35,6 +35,8 @@ func TestSlowTheHintsAddLittleLoad(t *testing.T) {
 		c.RocketMQ = with.config.RocketMQ
 	})
 
+	const periodicReads = 3 // the offsets in a minute; a walk that takes that long reads them only once
+
 	compare := func(state string, period time.Duration, maxRatio float64) {
 		loadWith := with.measure()
 		loadWithout := without.measure()
@@ -45,7 +47,7 @@ func TestSlowTheHintsAddLittleLoad(t *testing.T) {
 		for name, count := range loadWith() {
 			t.Logf("%s, %s: %d, and %d without hints", state, name, count, baseline[name])
 
-			if float64(count) > maxRatio*float64(baseline[name])+1 { // a period may end just before a periodic read
+			if float64(count) > maxRatio*float64(baseline[name])+periodicReads {
 				t.Errorf("want at most %g times as many", maxRatio)
 			}
 		}

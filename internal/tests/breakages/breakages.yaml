@@ -1550,9 +1550,9 @@
   reports: "× baseless refusal:"
 
 - name: never tell a winner of their order
-  file: client/search.go
-  find: return StateOrderCreated
-  replace: return StateQueued
+  file: client/lookup_order.go
+  find: return read.correctOrder(shown)
+  replace: return shown.with(StateQueued, "")
   package: internal/tests/histories
   test: TestSlowSimulations/winners_retry_after_a_roll
   tier: slow
