@@ -117,14 +117,8 @@ func (k *skuRounds) adviseOnShortage() []texts.Text {
 
 // oldRowChanges says how to take up to so many units out of the replaced rounds' own rows. Otherwise they would be free in two rows.
 func (k *skuRounds) oldRowChanges(units int64) (steps []texts.Text, taken int64) {
-	current := k.rounds.Current()
-	current.Added = 0
-	current.Advised = 0
-
 	for _, old := range k.rounds.Replaced() {
-		inRow := ledger.Rounds{old, current}.CancelledOffSale().InOldRows
-
-		if part := min(inRow, units-taken); part > 0 {
+		if part := min(k.rounds.InRowOf(old), units-taken); part > 0 {
 			steps = append(steps, texts.Say("rounds.lower_total", "number", old.Number, "units", part))
 			taken += part
 		}

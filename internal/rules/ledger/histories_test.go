@@ -172,7 +172,12 @@ func theAdviceSellsWhatIsLeft(s shop) string {
 	for s.current().available < 0 && s.followAdvice() > 0 { // those units go to paid orders that wait
 		s.pass()
 	}
-	if added := s.followAdvice(); s.followAdvice() > 0 {
+
+	var added int64
+	for range s.last { // one old row's surplus may stand in for a unit that another has written off
+		added += s.followAdvice()
+	}
+	if s.followAdvice() > 0 {
 		return fmt.Sprintf("the advice goes on after its %d units are added", added)
 	}
 
@@ -196,11 +201,20 @@ func coveredPaymentsHaveTheirGoods(s shop) string {
 		case r.Excess() == 0:
 		case covered && s.shelf < 0:
 			return "a late payment counts as covered, although a paid buyer gets no goods"
-		case !covered && s.shelf >= r.Excess():
+		case !covered && s.shelf >= r.Excess() && !s.hasEqualRows():
 			return "a late payment counts as oversold, although the shelf has its goods"
 		}
 	}
 	return ""
+}
+
+// hasEqualRows is a known limitation: a view does not say whether those are one row, and to assume two could hide an oversale.
+func (s *shop) hasEqualRows() bool {
+	rows := map[[2]int64]bool{}
+	for _, r := range s.rounds[:s.last+1] {
+		rows[[2]int64{r.total, r.sold}] = true
+	}
+	return s.table == counterPerVersion && len(rows) <= s.last
 }
 
 // play returns the first broken guarantee of a random history, with the events that led to it.

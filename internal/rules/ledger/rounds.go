@@ -158,6 +158,15 @@ func (r Rounds) CancelledOffSale() Leftover {
 	return Leftover{Units: units, InOldRows: min(inOldRows, units)}
 }
 
+// InRowOf is the units of a replaced round's cancelled orders that are free in its own row.
+func (r Rounds) InRowOf(replaced Round) int64 {
+	current := r.Current()
+	current.Added = 0
+	current.Advised = 0
+
+	return Rounds{replaced, current}.CancelledOffSale().InOldRows
+}
+
 // cancelledLess counts the units that the replaced rounds' cancelled orders hold, less the later rounds' additions. Of those,
 // restocked are back in the counters of their own rows, and inOldRows are still free there.
 func (r Rounds) cancelledLess(added func(later Round) int64) (cancelled, restocked, inOldRows int64) {

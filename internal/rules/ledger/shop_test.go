@@ -176,13 +176,13 @@ func (s *shop) roll() {
 func (s *shop) followAdvice() (added int64) {
 	defer func() { s.current().advised += added }()
 
-	leftover := s.read().CancelledOffSale()
+	rounds := s.read()
+	leftover := rounds.CancelledOffSale()
 	toMove := leftover.InOldRows
 
 	for i := range s.last {
 		r := &s.rounds[i]
-		free := max(r.total-r.sold, 0)
-		moved := min(toMove, free)
+		moved := min(toMove, rounds.InRowOf(rounds[i])) // the advice names each row
 		r.total -= moved
 		s.current().total += moved
 		toMove -= moved
