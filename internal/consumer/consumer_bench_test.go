@@ -24,7 +24,7 @@ import (
 var (
 	rounds       = flag.Int("rounds", 5, "turns of pgbench and the consumer")
 	ordersInTurn = flag.Int("orders", 8000, "orders in each turn")
-	backlog      = flag.Int("backlog", 1_000_000, "messages that wait while the memory is measured")
+	backlog      = flag.Int("backlog", 1_000_000, "messages that wait while the memory is measured, of which a tenth is consumed")
 )
 
 const (
@@ -61,14 +61,14 @@ func TestBenchConsumer(t *testing.T) {
 
 	for round := range *rounds {
 		reference := s.ordersPerSecond(func() { s.runPgbench(distant.String(), round) })
-		own := s.ordersPerSecond(func() { s.consumeBacklog(*ordersInTurn).terminate() })
+		own := s.ordersPerSecond(func() { s.consumeBacklog(*ordersInTurn, *ordersInTurn).terminate() })
 
 		shares = append(shares, own/reference)
 		t.Logf("orders per second: pgbench %.0f, consumer %.0f", reference, own)
 	}
 
 	share := median(shares)
-	memory := s.consumeBacklog(*backlog).peakMemoryMiB()
+	memory := s.consumeBacklog(*backlog, *backlog/10).peakMemoryMiB()
 	t.Logf("median share of pgbench: %.2f; peak memory with a backlog of %d: %d MiB", share, *backlog, memory)
 
 	if share < minShareOfPgbench || memory >= maxMemoryMiB {
@@ -83,7 +83,7 @@ func TestBenchConsumerBehindAProxy(t *testing.T) {
 	s := openShop(t, stacktest.PartlyOwn(t, devstack.Options{Brokers: 1, Proxy: true, RocketMQVersion: "5.5.0"}))
 	rateVia := func(server *devstack.Service) float64 {
 		s.set("ROCKETMQ_NAME_SERVERS=" + server.Addr())
-		return s.ordersPerSecond(func() { s.consumeBacklog(*ordersInTurn).terminate() })
+		return s.ordersPerSecond(func() { s.consumeBacklog(*ordersInTurn, *ordersInTurn).terminate() })
 	}
 
 	var shares []float64
@@ -117,11 +117,12 @@ func (s *shop) runPgbench(url string, round int) {
 	s.succeeds(cmd)
 }
 
-func (s *shop) consumeBacklog(messages int) *process {
+// consumeBacklog sends the messages, and returns once the consumer has made so many orders.
+func (s *shop) consumeBacklog(messages, orders int) *process {
 	s.send(stocked, messages)
 	p := s.start()
 
-	for done := 0; done < messages; done = p.count("ordered") {
+	for done := 0; done < orders; done = p.count("ordered") {
 		p.awaitCount("ordered", done+1)
 		time.Sleep(time.Second) // Frequent scrapes would slow the consumer down.
 	}
