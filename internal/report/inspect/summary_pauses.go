@@ -44,7 +44,7 @@ func (p Problem) mildness() int {
 	}
 }
 
-// unfinishedRoll is a roll that has stopped a sale and has not opened its successor yet.
+// unfinishedRoll is a roll that has begun, and has not opened its successor yet.
 type unfinishedRoll struct {
 	command   string // finishes it
 	running   bool
@@ -131,6 +131,42 @@ func (f *facts) stoppedByRoll(b stores.LiveBucket) Problem {
 		p.Step = texts.Sentences(texts.Say("problem.roll_slow"), p.Step)
 	}
 	return p
+}
+
+// rollsLeftSelling names the rolls that were interrupted before their pause. Buyers notice nothing, but the stock is frozen.
+func (f *facts) rollsLeftSelling() (notices []texts.Text) {
+	var commands []string
+	activities := map[string]string{}
+	hasStopped := map[string]bool{}
+
+	for i, s := range f.Scopes {
+		id := s.Scope.VersionID()
+		roll, found := f.rolls[id]
+		if !found || roll.running || roll.moved || !f.covers(id) {
+			continue
+		}
+
+		switch b := f.bucket(i); b.Availability() {
+		case stores.OnSale, stores.SoldOut, stores.NotStarted:
+			if activities[roll.command] == "" {
+				commands = append(commands, roll.command)
+			}
+			activities[roll.command] = id.ActivityID
+		default:
+			hasStopped[roll.command] = hasStopped[roll.command] || f.awaitsRoll(b, roll)
+		}
+	}
+
+	for _, command := range commands {
+		if activity := activities[command]; !hasStopped[command] {
+			notices = append(notices, texts.Sentences(
+				texts.Say("rounds.roll_left_selling", "activity", activity, "command", command),
+				texts.Say("problem.roll_abort", "activity", activity),
+			))
+		}
+	}
+
+	return notices
 }
 
 func (f *facts) awaitsRoll(b stores.LiveBucket, roll unfinishedRoll) bool {

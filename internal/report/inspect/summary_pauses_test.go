@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -89,6 +90,38 @@ func TestOnlyAPauseThatNobodyChoseIsAnIncident(t *testing.T) {
 		}
 		if h.Level != c.level || h.Conditions[0].Status != c.stopped || !strings.Contains(h.Next.Detail.EN, c.next) || strings.Join(notifies, " ") != c.notifies {
 			t.Errorf("%s: %s, stopped %s, notifies %q: %s %s", name, h.Level, h.Conditions[0].Status, notifies, h.Summary(), h.Next.Detail)
+		}
+	}
+}
+
+func TestARollThatWasInterruptedBeforeItsPauseIsNamedOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		running bool
+		change  func(*facts)
+		want    int
+	}{
+		"it has ended":      {false, func(*facts) {}, 1},
+		"it is running":     {true, func(*facts) {}, 0},
+		"it paused one SKU": {false, func(f *facts) { f.pause("t", pgstore.PauseOfRoll, 0) }, 0},
+		"Redis is away": {false, func(f *facts) {
+			for i := range f.Snapshots {
+				f.Snapshots[i].Err = context.DeadlineExceeded
+			}
+		}, 0},
+	} {
+		f := healthy()
+		f.rolls = map[reservation.VersionID]unfinishedRoll{}
+		f.pauses = map[reservation.Scope]pgstore.Pauses{}
+		f.addBucket("t", 1, 0)
+		for i := range f.Scopes {
+			f.Scopes[i].Successor = 2
+		}
+		c.change(f)
+		f.noteRoll(slices.Clone(f.Scopes), c.running)
+
+		h := f.summary()
+		if len(h.Notices) != c.want || (c.want > 0 && (h.Level != Good || !strings.Contains(h.Notices[0].EN, "scope roll --activity a --version 2"))) {
+			t.Errorf("%s: %s, with the notices %q", name, h.Level, h.Notices)
 		}
 	}
 }

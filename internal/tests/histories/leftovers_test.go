@@ -19,7 +19,10 @@ import (
 var (
 	advisedAddition = regexp.MustCompile(`scope supply --activity (\S+) --sku (\S+) --version (\d+)( --total-raised)? --add (\d+) --reason "(.+?)"`)
 	advisedTotal    = regexp.MustCompile(`(lower|raise) (?:the total|that) of version (\d+) (?:in your stock table )?by (\d+)`)
+	advisedSKU      = regexp.MustCompile(`, SKU (\S+), version`)
 )
+
+const finishTheRoll = "finish the roll: `"
 
 func numberIn(text string) int64 {
 	n, _ := strconv.ParseInt(text, 10, 64) // the patterns match only digits
@@ -44,23 +47,35 @@ func (w *world) notices(ctx context.Context, d *daemon.Daemon) (notices []string
 	return notices
 }
 
-// offerLeftovers follows every notice that advises an addition.
+// offerLeftovers follows every notice that advises an addition or other totals. It reports those about a roll.
 func (w *world) offerLeftovers(s step) string {
 	return w.inDaemon(operatorName, s, func(ctx context.Context, d *daemon.Daemon) (any, error) {
 		var followed []string
 
 		for _, notice := range w.notices(ctx, d) {
-			if !advisedAddition.MatchString(notice) {
+			switch {
+			case advisedAddition.MatchString(notice):
+				if err := w.offerLeftover(ctx, d, notice); err != nil {
+					return append(followed, notice), err
+				}
+			case advisedTotal.MatchString(notice):
+				w.changeTotals(advisedSKU.FindStringSubmatch(notice)[1], advisedChanges(notice), +1)
+			case !strings.Contains(notice, finishTheRoll):
 				continue
 			}
-
 			followed = append(followed, notice)
-			if err := w.offerLeftover(ctx, d, notice); err != nil {
-				return followed, err
-			}
 		}
 		return followed, nil
 	})
+}
+
+// advisedChanges are those of the totals, by version.
+func advisedChanges(advice string) map[int64]int64 {
+	changes := map[int64]int64{}
+	for _, change := range advisedTotal.FindAllStringSubmatch(advice, -1) {
+		changes[numberIn(change[2])] = map[string]int64{"lower": -1, "raise": +1}[change[1]] * numberIn(change[3])
+	}
+	return changes
 }
 
 // offerLeftover changes the totals, and runs the command. It undoes the former if the latter is refused.
@@ -69,10 +84,7 @@ func (w *world) offerLeftover(ctx context.Context, d *daemon.Daemon, advice stri
 	to := reservation.VersionID{ActivityID: command[1], SKUID: command[2], Version: numberIn(command[3])}
 	units := numberIn(command[5])
 
-	changes := map[int64]int64{} // of the totals, by version
-	for _, change := range advisedTotal.FindAllStringSubmatch(advice, -1) {
-		changes[numberIn(change[2])] = map[string]int64{"lower": -1, "raise": +1}[change[1]] * numberIn(change[3])
-	}
+	changes := advisedChanges(advice)
 	if w.has("view", "none") {
 		units = w.countLeftovers(to.Version, units, changes)
 	}

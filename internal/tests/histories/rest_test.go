@@ -167,13 +167,15 @@ func (w *world) pausedByRoll() bool {
 		               WHERE state = 'PAUSED' AND successor IS NOT NULL)`)[0]
 }
 
-// toldToFinishRoll reports whether an approval since the last roll was refused with the advice to finish that roll.
+// toldToFinishRoll reports whether a notice or a refused approval has advised that since the last roll.
 func (w *world) toldToFinishRoll() bool {
+	adviceOf := map[string]string{"approve": "has begun: finish it", "offer": finishTheRoll}
+
 	for i, s := range slices.Backward(w.played) {
 		if s.verb() == "roll" {
 			break
 		}
-		if s.verb() == "approve" && strings.Contains(w.outcomes[i], "has begun: finish it") {
+		if advice, told := adviceOf[s.verb()]; told && strings.Contains(w.outcomes[i], advice) {
 			return true
 		}
 	}

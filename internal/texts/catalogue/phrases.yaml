@@ -1071,6 +1071,9 @@ rounds.cancelled_or_unsold:
   en: '{n} units that an earlier round left unsold, or whose orders were cancelled, are not on sale'
   one: 1 unit that an earlier round left unsold, or whose order was cancelled, is not on sale
   zh: 之前轮次中未售出或订单已取消的 {n} 件库存未在售
+rounds.roll_left_selling:
+  en: 'A roll of activity {activity} is unfinished, so its stock cannot be adjusted. Unless it is still running, finish the roll: `{command}`.'
+  zh: 活动 {activity} 的版本切换尚未完成，因此无法调整其库存。如果该命令已不在运行，请完成版本切换：`{command}`。
 rounds.cancelled_step:
   en: 'If this round already has all that you want to sell, do nothing. Otherwise {steps}'
   zh: 如果本轮已包含你想售卖的全部库存，则无需处理。否则请{steps}
