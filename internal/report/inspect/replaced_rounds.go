@@ -129,7 +129,7 @@ func readRounds(ctx context.Context, from Sources) ([]skuRounds, error) {
 
 	for i := range skus {
 		skus[i].rounds = counted[skus[i].current]
-		skus[i].hasView = stocks[skus[i].current].HasView
+		skus[i].noteRows(stocks)
 	}
 
 	// A round may have begun since the scopes were read.
@@ -141,6 +141,17 @@ func readRounds(ctx context.Context, from Sources) ([]skuRounds, error) {
 	}
 
 	return skus, nil
+}
+
+// noteRows keeps what the counted rounds do not say about the stock view.
+func (k *skuRounds) noteRows(stocks map[reservation.VersionID]pgstore.VersionStock) {
+	k.hasView = stocks[k.current].HasView
+
+	for _, id := range k.versions() {
+		if round := k.rounds.Find(id.Version); round != nil {
+			round.AtRoll = stocks[id].AtRoll
+		}
+	}
 }
 
 // mayHaveLeftover is false if the stock rows alone show that no unit could be added to the current round.
@@ -156,7 +167,8 @@ func (k *skuRounds) mayHaveLeftover(stocks map[reservation.VersionID]pgstore.Ver
 
 	return slices.ContainsFunc(k.versions(), func(id reservation.VersionID) bool {
 		old := stocks[id]
-		return id != k.current && old.HasRow && old.Row.Sold < old.Quota
+		round := ledger.Round{Version: old.Facts(), AtRoll: old.AtRoll}
+		return id != k.current && old.HasRow && old.Row.Sold < round.Deducted()
 	})
 }
 

@@ -67,6 +67,11 @@ func (k *skuRounds) leftover(reference bool) ledger.Leftover {
 
 // advise names the units, and then the steps that put them on sale.
 func (k *skuRounds) advise(leftover ledger.Leftover, reference bool) texts.Text {
+	// Beside a shortage, an addition would be refused. The totals must move first, and that may be all.
+	if first := k.adviseOnShortage(); len(first) > 0 && !reference {
+		return first[0]
+	}
+
 	advice := []texts.Text{sentence(in(unitsOffSale(leftover.Units, k.lostEarlier), k.current))}
 	if k.withdrew {
 		advice = append(advice, texts.Say("rounds.cancelled_withdrawn"))

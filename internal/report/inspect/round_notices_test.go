@@ -28,6 +28,7 @@ func TestTheAdviceAfterARollFitsTheStockTable(t *testing.T) {
 		"the rows are changed": {&ledger.Row{Total: 17, Sold: 17}, &ledger.Row{Total: 83}, false, "Otherwise " + add},
 		"shop.stock":           {&ledger.Row{Total: 20, Sold: 17}, &ledger.Row{Total: 80}, true, lower + add},
 		"its old row is lower": {&ledger.Row{Total: 17, Sold: 17}, &ledger.Row{Total: 80}, true, "only if you still have these goods"},
+		"a write-off too":      {&ledger.Row{Total: 20, Sold: 17}, &ledger.Row{Total: 75}, false, "by 3; raise that of version 2 by 3."},
 		"no new row":           {&ledger.Row{Total: 20, Sold: 17}, nil, false, lower + "create a stock row for version 2 with 83 free; " + add},
 		"no view":              {nil, nil, false, "only units that you have restocked, and whose orders can no longer be paid"},
 		"not restocked":        {nil, &ledger.Row{Total: 100, Sold: 20}, false, ""},

@@ -10,6 +10,7 @@ type Round struct {
 	Added     int64 // by operators
 	Advised   int64 // the part of them that they have added with the reason that the daemon advised
 	Claims    int64 // the orders that it has ever had; needed only if it has [Rounds.FreedWithoutOrder] units
+	AtRoll    Row   // its counter when it was rolled; zero without one
 }
 
 // Rounds is the retained versions of a SKU, oldest first. The last is current, and the others are replaced.
@@ -174,7 +175,7 @@ func (r Rounds) cancelledLess(added func(later Round) int64) (cancelled, restock
 		held := r.heldByCancelled(replaced)
 
 		if replaced.hasOwnRow(r.Current()) {
-			back := upTo(held, replaced.Quota-replaced.Row.Sold)
+			back := upTo(held, replaced.Deducted()-replaced.Row.Sold)
 			restocked += back
 			inOldRows += upTo(back, replaced.Row.Unsold())
 		}
@@ -184,6 +185,15 @@ func (r Rounds) cancelledLess(added func(later Round) int64) (cancelled, restock
 		cancelled = max(cancelled+held-added(r[i+1]), 0)
 	}
 	return cancelled, restocked, inOldRows
+}
+
+// Deducted is the counter of a replaced round's row before any restock. Sales by hand and refunds take it beyond the kept
+// quota. Those count only once the total is lowered to the counter, since a higher one may repeat the next round's goods.
+func (r Round) Deducted() int64 {
+	if r.Row.Total > r.AtRoll.Sold {
+		return r.Quota
+	}
+	return max(r.Quota, min(r.AtRoll.Sold, r.AtRoll.Total))
 }
 
 // hasOwnRow reports whether the stock view shows a counter for a replaced round that is not the current round's.

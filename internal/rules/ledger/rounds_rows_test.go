@@ -37,3 +37,44 @@ func TestAnEqualRowIsARoundsOwnOnlyAfterARoll(t *testing.T) {
 		}
 	}
 }
+
+// adviseAfterSalesByHand returns the units that the advice moves to version 2 until it ends. Version 1 has kept 10 of 40
+// units for its orders, and the shop had sold others by hand. After the roll, it has restocked some of 4 cancelled orders.
+func adviseAfterSalesByHand(byHand, restocked int64, lowered bool) (moved int64) {
+	atRoll := ledger.Row{Total: 40, Sold: 10 + byHand}
+	old := ledger.Row{Total: atRoll.Total, Sold: atRoll.Sold - restocked}
+	if lowered {
+		old.Total = atRoll.Sold
+	}
+
+	current := ledger.Row{Total: atRoll.Unsold()}
+	rounds := ledger.Rounds{
+		{Version: ledger.Version{Quota: 10, Rolled: true, Orders: ledger.Orders{Active: 6, Cancelled: 4}, Row: &old}, AtRoll: atRoll},
+		{Version: ledger.Version{Quota: 30, Withheld: byHand, Row: &current}, Available: current.Total},
+	}
+
+	for range 5 {
+		units := rounds.CancelledOffSale().InOldRows
+		old.Total -= units
+		current.Total += units
+		rounds[1].Quota += units
+		rounds[1].Available += units
+		rounds[1].Added += units
+		rounds[1].Advised += units
+		moved += units
+	}
+	return moved
+}
+
+func TestRestockedUnitsAreFoundBesideSalesByHand(t *testing.T) {
+	for byHand := range int64(25) {
+		for restocked := range int64(5) {
+			if got := adviseAfterSalesByHand(byHand, restocked, true); got != restocked {
+				t.Errorf("%d sold by hand: the advice moves %d of %d restocked units", byHand, got, restocked)
+			}
+			if got := adviseAfterSalesByHand(byHand, restocked, false); got > restocked {
+				t.Errorf("%d sold by hand, and the old total is not lowered: the advice moves %d units, but %d are restocked", byHand, got, restocked)
+			}
+		}
+	}
+}

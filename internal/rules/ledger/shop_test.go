@@ -26,6 +26,7 @@ type shopRound struct {
 	holding, returned int64 // cancelled orders
 	unrestocked       int64 // cancelled orders whose goods are not on the shelf yet
 	total, sold       int64 // its row; one row for the SKU has the sums
+	atRoll            ledger.Row
 }
 
 // shop is a value, so that a check can play on with a copy.
@@ -65,7 +66,7 @@ func (s *shop) read() (rounds ledger.Rounds) {
 
 	for i, r := range s.rounds[:s.last+1] {
 		v := ledger.Version{Number: int64(i), Quota: r.quota, Withheld: r.withheld, Rolled: i < s.last}
-		rounds = append(rounds, ledger.Round{Version: v, Available: max(r.available, 0), Added: r.added, Advised: r.advised})
+		rounds = append(rounds, ledger.Round{Version: v, Available: max(r.available, 0), Added: r.added, Advised: r.advised, AtRoll: r.atRoll})
 		e.Count(v.Number, ledger.Orders{Active: r.paid, Cancelled: r.holding + r.returned})
 
 		sum.Total += r.total
@@ -160,6 +161,7 @@ func (s *shop) roll() {
 
 	var total int64
 	if s.table == counterPerVersion {
+		old.atRoll = *sale.Row
 		totals := sale.Totals(next)
 		old.total = totals.Old
 		total = totals.New

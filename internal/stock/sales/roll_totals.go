@@ -15,10 +15,7 @@ type rollRows struct {
 }
 
 // rowPair is the stock of a SKU's old and new version.
-type rowPair struct {
-	old, next   pgstore.VersionStock
-	closedTotal *int64 // of the old row at the roll, if it had a counter
-}
+type rowPair struct{ old, next pgstore.VersionStock }
 
 func (m *Manager) readRollRows(ctx context.Context, r Roll, old []ending) (rollRows, error) {
 	from := idsOfEndings(old)
@@ -32,17 +29,10 @@ func (m *Manager) readRollRows(ctx context.Context, r Roll, old []ending) (rollR
 	if err != nil {
 		return rollRows{}, err
 	}
-	closedTotals, err := m.postgres.Registry.ClosedTotals(ctx, from)
-	if err != nil {
-		return rollRows{}, err
-	}
 
 	rows := rollRows{reference: reference, skus: make([]rowPair, len(old))}
 	for i := range old {
 		rows.skus[i] = rowPair{old: stocks[from[i]], next: stocks[to[i]]}
-		if total, stored := closedTotals[from[i]]; stored {
-			rows.skus[i].closedTotal = &total
-		}
 	}
 	return rows, nil
 }
@@ -81,8 +71,8 @@ func (p rowPair) describe(r Roll, sku *RolledSKU, reference bool) {
 // totals divides the old row as it was at the roll, since the shop may have lowered it by now.
 func (p rowPair) totals(orders int64) ledger.Totals {
 	closed := ledger.Version{Quota: p.old.Quota + p.next.Quota, Orders: ledger.Orders{Active: orders}}
-	if p.closedTotal != nil {
-		closed.Row = &ledger.Row{Total: *p.closedTotal, Sold: p.old.Row.Sold}
+	if p.old.HasCounterAtRoll {
+		closed.Row = &ledger.Row{Total: p.old.AtRoll.Total, Sold: p.old.Row.Sold}
 	}
 
 	return closed.Totals(p.next.Quota)

@@ -189,7 +189,7 @@ var free = []string{
 	"ExamineQuota", "FullVersions", "MarkQuotasUnknown", "NoteActing", "QuotaRoom", "UnknownQuotas",
 
 	// The reference stock.
-	"ClosedTotals", "CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock",
+	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock",
 
 	// Jobs, the lease and the mode.
 	"Jobs.Control", "Registry.Revision", "Registry.ActivityRevisions", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LastCompleteStart", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",

@@ -282,21 +282,3 @@ func (r *rolling) queueReferenceTotals(batch *pgx.Batch) {
 		return nil
 	})
 }
-
-// ClosedTotals returns the totals that the stock rows of rolled versions had at their roll. It omits those without a counter.
-func (s Registry) ClosedTotals(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]int64, error) {
-	totals := map[reservation.VersionID]int64{}
-
-	_, err := collect(ctx, s, "read the stock rows of the roll", func(row pgx.CollectableRow) (total int64, err error) {
-		var place int
-		if err = row.Scan(&place, &total); err == nil {
-			totals[versions[place-1]] = total
-		}
-		return total, err
-	}, `SELECT v.place, a.closed_total FROM `+versionsInOrder+` CROSS JOIN LATERAL (
-		SELECT closed_total FROM seckill.scope_allocation
-		WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
-		WHERE a.closed_total IS NOT NULL`, versionColumns(versions)...)
-
-	return totals, err
-}

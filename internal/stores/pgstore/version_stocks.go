@@ -42,6 +42,9 @@ type VersionStock struct {
 	HasView, HasRow bool
 	Row             ledger.Row
 	Overdraft       int64
+
+	HasCounterAtRoll bool
+	AtRoll           ledger.Row // as the roll found it
 }
 
 // Facts describes the version to the ledger, without any order.
@@ -71,9 +74,10 @@ func readStocks(ctx context.Context, db querier, versions []reservation.VersionI
 	// OFFSET 0 forces one lookup for each version, and reads its journal once.
 	rows, err := db.Query(ctx, `
 		SELECT v.place, coalesce(a.kept, a.units + a.withheld), CASE WHEN a.kept IS NULL THEN a.withheld ELSE 0 END, a.taken_unasked, a.bookings,
-		       a.kept IS NOT NULL, (e.total, e.sold, e.free) IS NOT NULL, coalesce(e.total, 0), coalesce(e.sold, 0), coalesce(e.free, 0), e.overdraft
+		       a.kept IS NOT NULL, (e.total, e.sold, e.free) IS NOT NULL, coalesce(e.total, 0), coalesce(e.sold, 0), coalesce(e.free, 0), e.overdraft,
+		       a.closed_total IS NOT NULL, coalesce(a.closed_total, 0), coalesce(a.closed_sold, 0)
 		FROM `+versionsInOrder+` CROSS JOIN LATERAL (
-			SELECT `+keptByRoll+` AS kept, `+unitsOfVersion+` AS units, `+withheldOfVersion+` AS withheld, taken_unasked, bookings
+			SELECT `+keptByRoll+` AS kept, `+unitsOfVersion+` AS units, `+withheldOfVersion+` AS withheld, taken_unasked, bookings, closed_total, closed_sold
 			FROM seckill.scope_allocation AS a
 			WHERE (a.activity_id, a.sku_id, a.activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
 		CROSS JOIN LATERAL (`+view.rowWithOverdraft()+`) AS e`, versionColumns(versions)...)
@@ -86,7 +90,11 @@ func readStocks(ctx context.Context, db querier, versions []reservation.VersionI
 	var total, sold, free int64
 	s := VersionStock{HasView: view.exists}
 
-	_, err = pgx.ForEachRow(rows, []any{&place, &s.Quota, &s.Withheld, &s.Unasked, &s.Revision, &s.Rolled, &s.HasRow, &total, &sold, &free, &s.Overdraft}, func() error {
+	columns := []any{
+		&place, &s.Quota, &s.Withheld, &s.Unasked, &s.Revision, &s.Rolled, &s.HasRow, &total, &sold, &free, &s.Overdraft,
+		&s.HasCounterAtRoll, &s.AtRoll.Total, &s.AtRoll.Sold,
+	}
+	_, err = pgx.ForEachRow(rows, columns, func() error {
 		s.Row = view.row(total, sold, free)
 		offSale := max(s.Withheld, 0)
 		s.Unasked = min(s.Unasked, offSale)
