@@ -119,7 +119,8 @@ func (w *Walk) walk(ctx context.Context, in worker.Workable, tally *worker.Tally
 	case tally.Done[worker.DoneOrderCreated]+tally.Done[worker.DoneReleased] > 0:
 		r.behind = true
 	default:
-		tally.Failed(fmt.Errorf("more reservations are undecided than can be read in %s", w.Limits.Time))
+		tally.Failed(fmt.Errorf("more reservations are undecided than can be read in %s, so some buyers' wait is unknown: "+
+			"if this repeats, check the order consumer, and the load of this host, Redis and PostgreSQL", w.Limits.Time))
 	}
 
 	return r
