@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -36,8 +37,12 @@ func (s *shop) launch(settings ...string) (pid int) {
 	s.t.Cleanup(func() {
 		_ = cmd.Wait() // the test's context has killed it
 		logged := must(os.ReadFile(log.Name()))
-		if problem := regexp.MustCompile(`.*(level=ERROR|\b[eE]rror:).*`).Find(logged); problem != nil {
-			s.t.Errorf("the daemon logged: %s", problem)
+		problems := regexp.MustCompile(`.*(level=ERROR|\b[eE]rror:).*`).FindAllString(string(logged), -1)
+		if s.starved {
+			problems = slices.DeleteFunc(problems, func(line string) bool { return strings.Contains(line, "than can be read in") })
+		}
+		if len(problems) > 0 {
+			s.t.Errorf("the daemon logged: %s", problems[0])
 		}
 		if s.t.Failed() {
 			s.t.Logf("end of the daemon's log:\n%s", logged[max(0, len(logged)-3000):])

@@ -23,6 +23,8 @@ const (
 	minRatioUnderLoad = 0.2
 	// On a congested core it may fall to its lowest share, which is about 300 releases per second on every host.
 	minRatioOnABusyCore = 0.01
+	// Equal turns differ by a factor of two. A daemon that yielded to jitter would fall to its lowest share, or about 0.15.
+	minRatioWithJitter = 0.3
 )
 
 // A drain is the daemon's work on one backlog of stuck reservations.
@@ -212,6 +214,7 @@ func (s *realShop) measureBusyCore(buyers load, alone drain) {
 		crowded load
 	)
 
+	s.far.starved = true
 	for range turns {
 		s.withJobsPaused(func() {
 			crowded = buyers.onABusyCore()
@@ -274,7 +277,7 @@ func (s *realShop) compareNetworks(fault string, steadyDelay time.Duration, buye
 	}
 
 	baseline := medianOf(fmt.Sprintf("with a steady %d ms", steadyDelay.Milliseconds()), steady)
-	baseline.want = bound{atLeast: 0.5}
+	baseline.want = bound{atLeast: minRatioWithJitter}
 
 	s.add(result{
 		work: "Release throughput with " + fault, unit: "/s", value: quantile(uneven, 0.5), turns: uneven, beside: []reference{baseline},

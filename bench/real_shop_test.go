@@ -88,6 +88,9 @@ func measureRealShop(t *testing.T, live int) []result {
 func (s *realShop) add(r result) {
 	s.t.Helper()
 	s.t.Logf("%s: %s", r.work, withRange(r.value, r.turns, r.unit))
+	for _, ref := range r.beside { // a run that is cut short prints no table
+		s.t.Logf("  %s: %s", ref.name, withRange(ref.value, ref.turns, r.unit))
+	}
 	s.rows = append(s.rows, r)
 	require(s.t, r)
 }

@@ -15,12 +15,11 @@ func TestReturns(t *testing.T) {
 	const sold, earlier, timed = 10_000, 30_000, 5
 	s := newShop(t)
 	scope := s.sale(1, sold)
-	s.sellInBulk(scope, sold)
 	must(s.db.Exec(s.ctx, `
 		INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status)
 		SELECT id, id, id, $1, $2, $3, 0, id, 'CANCELLED' FROM generate_series(1, $4::int) AS i, concat('earlier', i) AS id`,
 		scope.ActivityID, scope.SKUID, scope.Version, earlier))
-	must(s.db.Exec(s.ctx, `ANALYZE`))
+	s.sellInBulk(scope, sold) // last, because a full sale refuses even a cancelled order
 	check(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Stock(scope), "returned_total", earlier).Err())
 	check(s.redis.Set(s.ctx, reservation.DefaultKeyspace.CurrentVersion(scope.ActivityID), scope.Version, 0).Err())
 	s.aMillisecondAway().start(resellingOn)

@@ -36,6 +36,7 @@ type shop struct {
 	db      *pgxpool.Pool // as the superuser
 	buyers  *atomic.Int64
 	cores   cores
+	starved bool // its daemon was kept so short of CPU time that it may rightly report an incomplete walk
 }
 
 func newShop(t *testing.T) *shop {
