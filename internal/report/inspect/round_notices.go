@@ -114,10 +114,15 @@ func (k *skuRounds) adviseOnShortage() []texts.Text {
 		return nil
 	}
 
-	what := sentence(in(texts.Say("rounds.free_in_old_row", "n", units), k.current))
-	steps = append(steps, texts.Say("rounds.raise_total", "number", current.Number, "units", units))
+	advice := []texts.Text{sentence(in(texts.Say("rounds.free_in_old_row", "n", units), k.current))}
+	if current.Added > current.Advised {
+		advice = append(advice, texts.Say("rounds.cancelled_if_not_added"))
+	}
 
-	return []texts.Text{texts.Sentences(what, texts.Say("rounds.move_totals", "steps", texts.Clauses(steps...)))}
+	steps = append(steps, texts.Say("rounds.raise_total", "number", current.Number, "units", units))
+	advice = append(advice, texts.Say("rounds.move_totals", "steps", texts.Clauses(steps...)))
+
+	return []texts.Text{texts.Sentences(advice...)}
 }
 
 // oldRowChanges says how to take up to so many units out of the replaced rounds' own rows. Otherwise they would be free in two rows.

@@ -107,7 +107,7 @@ func (f *facts) summary() StatusSummary {
 	f.addNextSale(&h)
 	f.addQuotaNotices(&h)
 	f.addRoundNotices(&h)
-	addNotices(&h, f.rollsLeftSelling())
+	f.addRollNotices(&h)
 	if f.seen.Waits != nil {
 		h.Waits = f.seen.Waits.Scopes
 	}

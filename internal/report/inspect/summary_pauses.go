@@ -133,8 +133,8 @@ func (f *facts) stoppedByRoll(b stores.LiveBucket) Problem {
 	return p
 }
 
-// rollsLeftSelling names the rolls that were interrupted before their pause. Buyers notice nothing, but the stock is frozen.
-func (f *facts) rollsLeftSelling() (notices []texts.Text) {
+// addRollNotices names the rolls that were interrupted before their pause. Buyers notice nothing, but the stock is frozen.
+func (f *facts) addRollNotices(h *StatusSummary) {
 	var commands []string
 	activities := map[string]string{}
 	hasStopped := map[string]bool{}
@@ -157,16 +157,24 @@ func (f *facts) rollsLeftSelling() (notices []texts.Text) {
 		}
 	}
 
+	commands = slices.DeleteFunc(commands, func(command string) bool { return hasStopped[command] })
+	noteUnfinishedRolls(h, commands, activities)
+}
+
+// noteUnfinishedRolls also keeps the summary from saying that nothing needs an operator.
+func noteUnfinishedRolls(h *StatusSummary, commands []string, activities map[string]string) {
+	var notices []texts.Text
+
 	for _, command := range commands {
-		if activity := activities[command]; !hasStopped[command] {
-			notices = append(notices, texts.Sentences(
-				texts.Say("rounds.roll_left_selling", "activity", activity, "command", command),
-				texts.Say("problem.roll_abort", "activity", activity),
-			))
+		what := texts.Say("rounds.roll_left_selling", "activity", activities[command])
+		notices = append(notices, texts.Sentences(what, texts.Say("rounds.roll_left_selling_step", "activity", activities[command], "command", command)))
+
+		if len(h.Todo) == 0 {
+			h.Next.Short = what
 		}
 	}
 
-	return notices
+	addNotices(h, notices)
 }
 
 func (f *facts) awaitsRoll(b stores.LiveBucket, roll unfinishedRoll) bool {

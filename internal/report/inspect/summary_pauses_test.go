@@ -123,6 +123,9 @@ func TestARollThatWasInterruptedBeforeItsPauseIsNamedOnce(t *testing.T) {
 		if len(h.Notices) != c.want || (c.want > 0 && (h.Level != Good || !strings.Contains(h.Notices[0].EN, "scope roll --activity a --version 2"))) {
 			t.Errorf("%s: %s, with the notices %q", name, h.Level, h.Notices)
 		}
+		if c.want > 0 && !strings.Contains(h.Next.Short.EN, "unfinished") {
+			t.Errorf("%s: the summary says %q", name, h.Next.Short.EN)
+		}
 	}
 }
 

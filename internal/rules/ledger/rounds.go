@@ -11,6 +11,7 @@ type Round struct {
 	Advised   int64 // the part of them that they have added with the reason that the daemon advised
 	Claims    int64 // the orders that it has ever had; needed only if it has [Rounds.FreedWithoutOrder] units
 	AtRoll    Row   // its counter when it was rolled; zero without one
+	Passed    int64 // the quota that the roll gave its successor
 }
 
 // Rounds is the retained versions of a SKU, oldest first. The last is current, and the others are replaced.
@@ -177,7 +178,7 @@ func (r Rounds) cancelledLess(added func(later Round) int64) (cancelled, restock
 		if replaced.hasOwnRow(r.Current()) {
 			back := upTo(held, replaced.Deducted()-replaced.Row.Sold)
 			restocked += back
-			inOldRows += upTo(back, replaced.Row.Unsold())
+			inOldRows += upTo(back, replaced.Row.Unsold()-replaced.spare())
 		}
 
 		restocked = max(restocked-added(r[i+1]), 0)
@@ -187,13 +188,30 @@ func (r Rounds) cancelledLess(added func(later Round) int64) (cancelled, restock
 	return cancelled, restocked, inOldRows
 }
 
-// Deducted is the counter of a replaced round's row before any restock. Sales by hand and refunds take it beyond the kept
-// quota. Those count only once the total is lowered to the counter, since a higher one may repeat the next round's goods.
+// Deducted is the counter of a replaced round's row before any restock. Sales by hand and refunds take it beyond the kept quota.
 func (r Round) Deducted() int64 {
-	if r.Row.Total > r.AtRoll.Sold {
-		return r.Quota
-	}
 	return max(r.Quota, min(r.AtRoll.Sold, r.AtRoll.Total))
+}
+
+// spare is the free units of a replaced round's row that are no restock. Nothing records a move of totals, so the total must
+// show it. If the row was 110/20 (total/sold) at the roll, and 80 units have passed on:
+//
+//	total       spare
+//	up to 20     0
+//	up to 30    10: the surplus that the roll has left it
+//	above       90: the shop has not lowered it, so it repeats the next round's goods
+func (r Round) spare() int64 {
+	deducted := r.Deducted()
+	afterRoll := r.AtRoll.Total - upTo(r.Passed, r.AtRoll.Unsold())
+
+	switch {
+	case r.Row.Total <= deducted:
+		return 0
+	case r.Row.Total <= afterRoll:
+		return afterRoll - deducted
+	default:
+		return max(r.AtRoll.Total-deducted, 0)
+	}
 }
 
 // hasOwnRow reports whether the stock view shows a counter for a replaced round that is not the current round's.

@@ -27,6 +27,7 @@ type shopRound struct {
 	unrestocked       int64 // cancelled orders whose goods are not on the shelf yet
 	total, sold       int64 // its row; one row for the SKU has the sums
 	atRoll            ledger.Row
+	passed            int64
 }
 
 // shop is a value, so that a check can play on with a copy.
@@ -66,7 +67,7 @@ func (s *shop) read() (rounds ledger.Rounds) {
 
 	for i, r := range s.rounds[:s.last+1] {
 		v := ledger.Version{Number: int64(i), Quota: r.quota, Withheld: r.withheld, Rolled: i < s.last}
-		rounds = append(rounds, ledger.Round{Version: v, Available: max(r.available, 0), Added: r.added, Advised: r.advised, AtRoll: r.atRoll})
+		rounds = append(rounds, ledger.Round{Version: v, Available: max(r.available, 0), Added: r.added, Advised: r.advised, AtRoll: r.atRoll, Passed: r.passed})
 		e.Count(v.Number, ledger.Orders{Active: r.paid, Cancelled: r.holding + r.returned})
 
 		sum.Total += r.total
@@ -168,6 +169,7 @@ func (s *shop) roll() {
 	}
 
 	old.quota -= next
+	old.passed = next
 	old.withheld = 0
 	s.last++
 	*s.current() = shopRound{quota: next, available: next, total: total}

@@ -1072,8 +1072,11 @@ rounds.cancelled_or_unsold:
   one: 1 unit that an earlier round left unsold, or whose order was cancelled, is not on sale
   zh: 之前轮次中未售出或订单已取消的 {n} 件库存未在售
 rounds.roll_left_selling:
-  en: 'A roll of activity {activity} is unfinished, so its stock cannot be adjusted. Unless it is still running, finish the roll: `{command}`.'
-  zh: 活动 {activity} 的版本切换尚未完成，因此无法调整其库存。如果该命令已不在运行，请完成版本切换：`{command}`。
+  en: A roll of activity {activity} is unfinished, so its stock cannot be adjusted.
+  zh: 活动 {activity} 的版本切换尚未完成，因此无法调整其库存。
+rounds.roll_left_selling_step:
+  en: 'Unless it is still running, finish the roll: `{command}`. To cancel it instead, run `reconciler scope roll --activity {activity} --abort`.'
+  zh: 如果该命令已不在运行，请完成版本切换：`{command}`。如需取消切换，请改为执行 `reconciler scope roll --activity {activity} --abort`。
 rounds.cancelled_step:
   en: 'If this round already has all that you want to sell, do nothing. Otherwise {steps}'
   zh: 如果本轮已包含你想售卖的全部库存，则无需处理。否则请{steps}
