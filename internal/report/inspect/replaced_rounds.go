@@ -150,25 +150,9 @@ func (k *skuRounds) noteRows(stocks map[reservation.VersionID]pgstore.VersionSto
 	for _, id := range k.versions() {
 		if round := k.rounds.Find(id.Version); round != nil {
 			round.AtRoll = stocks[id].AtRoll
-			round.Passed = k.passedOn(id.Version)
+			round.Passed = stocks[id].Passed
 		}
 	}
-}
-
-// passedOn is the quota that a roll of the version gave its successor, or 0 without a roll.
-func (k *skuRounds) passedOn(version int64) int64 {
-	var successor int64
-
-	for _, b := range k.buckets {
-		switch {
-		case b.Scope.Version == version && b.Moved:
-			successor = b.Successor
-		case b.Scope.Version == successor && successor > 0:
-			return b.Total
-		}
-	}
-
-	return 0
 }
 
 // mayHaveLeftover is false if the stock rows alone show that no unit could be added to the current round.

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/rules/ledger"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -76,6 +75,14 @@ func obey(advice string, rounds ledger.Rounds) {
 	rounds[1].Advised += added
 }
 
+// obeyAll returns the advice that is left after more turns than any shop here needs.
+func obeyAll(rounds ledger.Rounds) string {
+	for range 8 {
+		obey(adviceOn(rounds), rounds)
+	}
+	return adviceOn(rounds)
+}
+
 func checkAdvice(t *testing.T, s rolledShop) {
 	t.Helper()
 
@@ -83,11 +90,7 @@ func checkAdvice(t *testing.T, s rolledShop) {
 	current := &rounds[1]
 	before := current.Row.Total
 
-	for range 8 {
-		obey(adviceOn(rounds), rounds)
-	}
-
-	switch left := adviceOn(rounds); {
+	switch left := obeyAll(rounds); {
 	case left != "":
 		t.Errorf("%+v: the advice does not end: %s", s, left)
 	case current.Row.Total > goods:
@@ -114,6 +117,43 @@ func TestTheAdviceSellsTheRestockedUnitsAndInventsNone(t *testing.T) {
 	}
 }
 
+// Version 1 had a quota of 100, and 5 of its orders are cancelled and restocked. Version 2 has a quota of 80.
+func TestTheAdviceMovesOnlyTheRestockedUnitsOfUnusualRows(t *testing.T) {
+	t.Parallel()
+
+	round := func(quota, active int64, row ledger.Row) ledger.Round {
+		return ledger.Round{Version: ledger.Version{Number: 1, Quota: quota, Orders: ledger.Orders{Active: active, Cancelled: 5}, Row: &row}}
+	}
+	rolled := func(r ledger.Round, atRoll ledger.Row) ledger.Round {
+		r.Rolled = true
+		r.AtRoll = atRoll
+		r.Passed = 80
+		return r
+	}
+	replaced := func(row ledger.Row) ledger.Round {
+		r := round(100, 15, row)
+		r.Available = 80
+		return r
+	}
+
+	for name, c := range map[string]struct {
+		old         ledger.Round
+		total, want int64 // of the new row, before and after the advice
+	}{
+		"two were moved back for late payments": {rolled(round(20, 17, ledger.Row{Total: 22, Sold: 17}), ledger.Row{Total: 100, Sold: 20}), 78, 83},
+		"restocked before the roll":             {rolled(round(20, 15, ledger.Row{Total: 90, Sold: 15}), ledger.Row{Total: 90, Sold: 15}), 75, 75},
+		"no roll, and a write-off":              {replaced(ledger.Row{Total: 100, Sold: 15}), 68, 73},
+		"no roll, and the total is lowered":     {replaced(ledger.Row{Total: 20, Sold: 15}), 80, 85},
+		"no roll, and it is lowered in part":    {replaced(ledger.Row{Total: 70, Sold: 15}), 80, 85},
+	} {
+		rounds := ledger.Rounds{c.old, {Version: ledger.Version{Number: 2, Quota: 80, Row: &ledger.Row{Total: c.total}}}}
+
+		if left := obeyAll(rounds); left != "" || rounds[1].Row.Total != c.want {
+			t.Errorf("%s: the new row shows %d units, want %d. The advice is %q", name, rounds[1].Row.Total, c.want, left)
+		}
+	}
+}
+
 func TestAdviceBesideAShortageWarnsOfAnEarlierAddition(t *testing.T) {
 	t.Parallel()
 
@@ -124,21 +164,5 @@ func TestAdviceBesideAShortageWarnsOfAnEarlierAddition(t *testing.T) {
 
 	if advice := adviceOn(rounds); !strings.Contains(advice, "only lower the old total") {
 		t.Errorf("the advice is %q", advice)
-	}
-}
-
-func TestARoundKnowsTheQuotaThatItsRollPassedOn(t *testing.T) {
-	t.Parallel()
-
-	k := skuRounds{buckets: []pgstore.RegisteredScope{
-		{Scope: reservation.Scope{Version: 1}, Total: 100, Moved: true, Successor: 3},
-		{Scope: reservation.Scope{Version: 2}, Total: 7},
-		{Scope: reservation.Scope{Version: 3}, Total: 80},
-	}}
-
-	for version, want := range map[int64]int64{1: 80, 2: 0, 3: 0} {
-		if got := k.passedOn(version); got != want {
-			t.Errorf("version %d has passed on %d units, want %d", version, got, want)
-		}
 	}
 }

@@ -81,7 +81,7 @@ func (k *skuRounds) advise(leftover ledger.Leftover, reference bool) texts.Text 
 	command := texts.VersionFlags(k.current)
 	steps, _ := k.oldRowChanges(leftover.InOldRows)
 
-	if leftover.InOldRows > 0 && current.Added > current.Advised {
+	if leftover.InOldRows > 0 && k.hasUnadvisedAddition() {
 		advice = append(advice, texts.Say("rounds.cancelled_if_not_added"))
 	}
 
@@ -115,7 +115,7 @@ func (k *skuRounds) adviseOnShortage() []texts.Text {
 	}
 
 	advice := []texts.Text{sentence(in(texts.Say("rounds.free_in_old_row", "n", units), k.current))}
-	if current.Added > current.Advised {
+	if k.hasUnadvisedAddition() {
 		advice = append(advice, texts.Say("rounds.cancelled_if_not_added"))
 	}
 
@@ -123,6 +123,11 @@ func (k *skuRounds) adviseOnShortage() []texts.Text {
 	advice = append(advice, texts.Say("rounds.move_totals", "steps", texts.Clauses(steps...)))
 
 	return []texts.Text{texts.Sentences(advice...)}
+}
+
+// hasUnadvisedAddition reports whether an operator may have put an earlier round's units on sale without the advice.
+func (k *skuRounds) hasUnadvisedAddition() bool {
+	return slices.ContainsFunc(k.rounds[1:], func(r ledger.Round) bool { return r.Added > r.Advised })
 }
 
 // oldRowChanges says how to take up to so many units out of the replaced rounds' own rows. Otherwise they would be free in two rows.

@@ -194,23 +194,32 @@ func (r Round) Deducted() int64 {
 }
 
 // spare is the free units of a replaced round's row that are no restock. Nothing records a move of totals, so the total must
-// show it. If the row was 110/20 (total/sold) at the roll, and 80 units have passed on:
+// show it. If the row was 110/20 (total/sold) at the roll, 80 units have passed on, and 3 are restocked since:
 //
 //	total       spare
 //	up to 20     0
-//	up to 30    10: the surplus that the roll has left it
-//	above       90: the shop has not lowered it, so it repeats the next round's goods
+//	up to 106   10: the surplus that the roll has left it
+//	above       90: at most the restocks have left it, so it still repeats the next round's goods
 func (r Round) spare() int64 {
+	before := r.AtRoll.Total
+	after := before - upTo(r.Passed, r.AtRoll.Unsold())
 	deducted := r.Deducted()
-	afterRoll := r.AtRoll.Total - upTo(r.Passed, r.AtRoll.Unsold())
+
+	if !r.Rolled { // the next round may have taken over what this one did not sell
+		before = r.Quota
+		after = r.Quota - r.Available
+		deducted = after
+	}
+
+	restocked := deducted - r.Row.Sold
 
 	switch {
 	case r.Row.Total <= deducted:
 		return 0
-	case r.Row.Total <= afterRoll:
-		return afterRoll - deducted
+	case r.Row.Total > after && before-r.Row.Total <= restocked:
+		return before - min(deducted, after)
 	default:
-		return max(r.AtRoll.Total-deducted, 0)
+		return max(after-deducted, 0)
 	}
 }
 

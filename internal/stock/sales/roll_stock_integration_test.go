@@ -96,6 +96,12 @@ func TestARollPassesOnWithheldUnitsAndWithholdsThemAgain(t *testing.T) {
 			b.wantQuota(b.spec, 4, 0)
 			b.wantQuota(b.next(), 36, 7)
 			b.wantTotals(3, 29)
+
+			stocks, err := b.Postgres.Stocks(t.Context(), []reservation.VersionID{b.spec.ID(), b.next().ID()})
+			b.succeeds(err)
+			if old := stocks[b.spec.ID()]; old.Passed != 36 || old.AtRoll.Total != 32 || stocks[b.next().ID()].Passed != 0 {
+				t.Errorf("the roll is recorded as %+v", stocks)
+			}
 		})
 	}
 }

@@ -18,6 +18,11 @@ const (
 	keptByRoll        = `(SELECT kept FROM seckill.quota_of(a))`
 )
 
+// passedByRoll is the first quota of the version to which a has been rolled.
+const passedByRoll = `CASE WHEN a.moved_at IS NOT NULL THEN (
+	SELECT coalesce(n.allocated, n.total) FROM seckill.scope_allocation AS n
+	WHERE (n.activity_id, n.sku_id, n.activity_version) = (a.activity_id, a.sku_id, a.successor)) END`
+
 // versionsInOrder is the versions v of [versionColumns], with their place in the list.
 const versionsInOrder = `unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, activity_version, place)`
 
@@ -45,6 +50,7 @@ type VersionStock struct {
 
 	HasCounterAtRoll bool
 	AtRoll           ledger.Row // as the roll found it
+	Passed           int64
 }
 
 // Facts describes the version to the ledger, without any order.
@@ -75,9 +81,10 @@ func readStocks(ctx context.Context, db querier, versions []reservation.VersionI
 	rows, err := db.Query(ctx, `
 		SELECT v.place, coalesce(a.kept, a.units + a.withheld), CASE WHEN a.kept IS NULL THEN a.withheld ELSE 0 END, a.taken_unasked, a.bookings,
 		       a.kept IS NOT NULL, (e.total, e.sold, e.free) IS NOT NULL, coalesce(e.total, 0), coalesce(e.sold, 0), coalesce(e.free, 0), e.overdraft,
-		       a.closed_total IS NOT NULL, coalesce(a.closed_total, 0), coalesce(a.closed_sold, 0)
+		       a.closed_total IS NOT NULL, coalesce(a.closed_total, 0), coalesce(a.closed_sold, 0), coalesce(a.passed, 0)
 		FROM `+versionsInOrder+` CROSS JOIN LATERAL (
-			SELECT `+keptByRoll+` AS kept, `+unitsOfVersion+` AS units, `+withheldOfVersion+` AS withheld, taken_unasked, bookings, closed_total, closed_sold
+			SELECT `+keptByRoll+` AS kept, `+unitsOfVersion+` AS units, `+withheldOfVersion+` AS withheld, `+passedByRoll+` AS passed,
+			       taken_unasked, bookings, closed_total, closed_sold
 			FROM seckill.scope_allocation AS a
 			WHERE (a.activity_id, a.sku_id, a.activity_version) = (v.activity_id, v.sku_id, v.activity_version) OFFSET 0) AS a
 		CROSS JOIN LATERAL (`+view.rowWithOverdraft()+`) AS e`, versionColumns(versions)...)
@@ -92,7 +99,7 @@ func readStocks(ctx context.Context, db querier, versions []reservation.VersionI
 
 	columns := []any{
 		&place, &s.Quota, &s.Withheld, &s.Unasked, &s.Revision, &s.Rolled, &s.HasRow, &total, &sold, &free, &s.Overdraft,
-		&s.HasCounterAtRoll, &s.AtRoll.Total, &s.AtRoll.Sold,
+		&s.HasCounterAtRoll, &s.AtRoll.Total, &s.AtRoll.Sold, &s.Passed,
 	}
 	_, err = pgx.ForEachRow(rows, columns, func() error {
 		s.Row = view.row(total, sold, free)
