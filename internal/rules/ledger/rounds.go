@@ -190,7 +190,8 @@ func (r Rounds) cancelledLess(added func(later Round) int64) (cancelled, restock
 
 // Deducted is the counter of a replaced round's row before any restock. Sales by hand and refunds take it beyond the kept quota.
 func (r Round) Deducted() int64 {
-	return max(r.Quota, min(r.AtRoll.Sold, r.AtRoll.Total))
+	withinTotal := min(r.AtRoll.Sold, r.AtRoll.Total)
+	return max(r.Quota, withinTotal)
 }
 
 // spare is the free units of a replaced round's row that are no restock. Nothing records a move of totals, so the total must
