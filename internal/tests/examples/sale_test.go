@@ -269,10 +269,32 @@ func (s *sale) awaitGuarantees() {
 // refuseForWantOfStock lets the user buy while only Redis has units. The unit must come back.
 func (s *sale) refuseForWantOfStock(user string) {
 	s.t.Helper()
-	must(s.db.Exec(s.t.Context(), `UPDATE shop.stock SET total = sold`))
-	s.buy(user)
+	ctx := s.t.Context()
+	before := s.available()
+
+	// Once the shortage is committed, the daemon may withhold every unit. Until then, the consumer waits for the row.
+	err := pgx.BeginFunc(ctx, s.db, func(tx pgx.Tx) error {
+		must(tx.Exec(ctx, `UPDATE shop.stock SET total = sold`))
+		s.buy(user)
+		return nil
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
 	s.awaitStatus(user, "RELEASED")
-	must(s.db.Exec(s.t.Context(), `UPDATE shop.stock SET total = $1`, s.units))
+
+	must(s.db.Exec(ctx, `UPDATE shop.stock SET total = $1`, s.units))
+	s.await("the units to be on sale again", func() bool {
+		return s.count(`seckill.scope_allocation AS a, seckill.quota_of(a) AS q WHERE q.withheld > 0`) == 0 && s.available() >= before
+	})
+}
+
+func (s *sale) available() (units int64) {
+	activity := shop.Activity{ActivityID: s.ActivityID, SKUID: sku, Version: s.Version, Buckets: s.Buckets}
+	for _, scope := range activity.Scopes() {
+		units += must(s.redis.HGet(s.t.Context(), reservation.DefaultKeyspace.Stock(scope), "available").Int64())
+	}
+	return units
 }
 
 // messageOf returns the message that the daemon would send for the user's reservation.
