@@ -72,7 +72,7 @@ func (w *world) checkReturn(r *purchase, since int) {
 }
 
 // countReturns checks that a cancelled order holds a unit in a bucket on sale only if nobody could use it: no order waits
-// for one, and Redis already offers all that the shop has free.
+// for one, and Redis already offers or has promised all that the shop has free. The buyer of a lost order may have paid.
 func (c *census) countReturns(b bucket) {
 	if !c.settings.Returns.Enabled || b.State != "ACTIVE" && b.State != "PAUSED" {
 		return
@@ -84,7 +84,8 @@ func (c *census) countReturns(b bucket) {
 		if r.scope.Version != b.Version {
 			continue
 		}
-		if c.indexed(r) && !c.verdicts[r.id].ordered() {
+		promised := c.indexed(r) || (r.orderLost && c.redis.status(r) == "ORDER_CREATED")
+		if promised && !c.verdicts[r.id].ordered() {
 			offered++
 		}
 		orderWaits = orderWaits || (c.verdicts[r.id].active() && r.uncancelledAt > 0 && c.redis.status(r) == "" && !c.holdsUnprovedUnit(r))

@@ -277,6 +277,16 @@ func (d *simulation) approveAndFollow(id, action string, all bool) string {
 	return outcome
 }
 
+// restartRepairs ends a hold or the mode observe before its time. That mends the fault, as its own end would.
+func (d *simulation) restartRepairs(fault string, command step) string {
+	outcome := d.byHand(command)
+	if d.stands(fault) && !failed(outcome) {
+		d.helpedAt = time.Now()
+	}
+
+	return outcome
+}
+
 // run carries out a command line. It returns nothing for a command that only shows something.
 func (d *simulation) run(words []string) string {
 	flag := func(name string) string {
@@ -315,9 +325,9 @@ func (d *simulation) run(words []string) string {
 	case command == "scope close" && d.redis.HGet(d.ctx, reservation.DefaultKeyspace.Meta(d.scopes(target)[0]), "state").Val() == "CLOSED":
 		return d.byHand(step{"state", target, "to=CLOSED"})
 	case command == "scope unhold":
-		return d.byHand(step{"unhold", target})
+		return d.restartRepairs("hold", step{"unhold", target})
 	case command == "mode act":
-		return d.byHand(step{"mode", "act"})
+		return d.restartRepairs("observe", step{"mode", "act"})
 	case command == "scope roll" && slices.Contains(words, "--abort") && d.pausedByRoll():
 		return d.inDaemon(operatorName, words, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
 			return manager(cli).AbortRoll(ctx, activity, operatorName, reason)
