@@ -13,7 +13,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** Buys one unit through the gateway service, and waits for the outcome. It needs Java 17 and Gson 2.10. */
+/** Buys one unit through the gateway service, and waits for the outcome. It needs Java 25 and Gson 2.10. */
 public final class Buy {
     private static final long DEADLINE_SECONDS = 120;
     private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();

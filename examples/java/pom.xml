@@ -4,14 +4,18 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>3.5.16</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
 
   <groupId>seckill</groupId>
   <artifactId>seckill-example</artifactId>
-  <version>2.0.0</version>
+  <version>3.0.0</version>
   <packaging>pom</packaging>
+
+  <properties>
+    <java.version>25</java.version>
+  </properties>
 
   <modules>
     <module>contract</module>
@@ -57,7 +61,7 @@
           <dependency>
             <groupId>com.puppycrawl.tools</groupId>
             <artifactId>checkstyle</artifactId>
-            <version>10.26.1</version>
+            <version>14.6.0</version>
           </dependency>
         </dependencies>
       </plugin>

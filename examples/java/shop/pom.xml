@@ -4,7 +4,7 @@
   <parent>
     <groupId>seckill</groupId>
     <artifactId>seckill-example</artifactId>
-    <version>2.0.0</version>
+    <version>3.0.0</version>
   </parent>
   <artifactId>shop</artifactId>
 
@@ -16,7 +16,7 @@
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-web</artifactId>
+      <artifactId>spring-boot-starter-webmvc</artifactId>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
@@ -29,13 +29,13 @@
     <dependency>
       <groupId>org.apache.rocketmq</groupId>
       <artifactId>rocketmq-client</artifactId>
-      <version>5.5.0</version>
+      <version>5.5.1</version>
     </dependency>
     <!-- For the profile grpc. A shop needs only one of the two clients. -->
     <dependency>
       <groupId>org.apache.rocketmq</groupId>
       <artifactId>rocketmq-client-java</artifactId>
-      <version>5.2.0</version>
+      <version>5.2.2</version>
     </dependency>
     <dependency>
       <groupId>org.postgresql</groupId>

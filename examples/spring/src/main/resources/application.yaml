@@ -10,7 +10,7 @@ server.address: 127.0.0.1 # the example has no login
 spring:
   datasource.url: ${SHOP_JDBC_URL} # such as jdbc:postgresql://db/shop?user=shop_app; the login creates the tables
   flyway.postgresql.transactional-lock: false # for CREATE INDEX CONCURRENTLY
-  http.client:
-    factory: jdk # it never repeats a POST, which only the app's loop may do
+  http.clients:
+    imperative.factory: jdk # it never repeats a POST, which only the app's loop may do
     connect-timeout: 2s
     read-timeout: 15s

@@ -64,8 +64,8 @@ spring:
   config.activate.on-profile: cluster
   data.redis:
     cluster.nodes: ${RECONCILER_REDIS_ADDRS}
-    # Without this, Lettuce does not find the new master after a failover.
-    lettuce.cluster.refresh: {adaptive: true, period: 5s}
+    # A dead master sends no redirect, so Lettuce must look for the new one.
+    lettuce.cluster.refresh.period: 5s
 ---
 spring:
   config.activate.on-profile: grpc

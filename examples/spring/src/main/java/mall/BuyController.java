@@ -1,7 +1,5 @@
 package mall;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.http.MediaType;
 import org.springframework.http.ResponseEntity;
@@ -10,6 +8,8 @@ import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RequestHeader;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.client.RestClient;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /** Relays each call of the app's loop. The app never sees the token, and cannot choose the user. */
 @RestController
@@ -28,7 +28,7 @@ class BuyController {
     ResponseEntity<ObjectNode> buy(@RequestHeader("X-Member") long member, @RequestBody ObjectNode click) {
         click.retain("activity_id", "sku_id", "request_id", "resume").put("user_id", Long.toString(member));
 
-        boolean eligible = orders.isEligible(member, click.path("activity_id").asText(), click.path("sku_id").asText());
+        boolean eligible = orders.isEligible(member, click.path("activity_id").asString(""), click.path("sku_id").asString(""));
 
         return eligible ? call("/v1/buy", click) : answerIneligible(click);
     }
@@ -63,6 +63,6 @@ class BuyController {
     }
 
     private static String field(ResponseEntity<ObjectNode> reply, String name) {
-        return reply.getBody().path(name).asText();
+        return reply.getBody().path(name).asString("");
     }
 }

@@ -1,9 +1,9 @@
 package seckill.contract;
 
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.PropertyNamingStrategies;
 import java.io.IOException;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.PropertyNamingStrategies;
+import tools.jackson.databind.json.JsonMapper;
 
 /** The body of an order message. Its key is {@link #messageId}. */
 public record OrderMessage(
@@ -13,10 +13,8 @@ public record OrderMessage(
     static final int SCHEMA_VERSION = 1;
 
     // Not the application's mapper, whose settings could rename fields or write longs as strings.
-    private static final ObjectMapper JSON = new ObjectMapper()
-            .setPropertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE)
-            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-            .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+    private static final JsonMapper JSON =
+            JsonMapper.builder().propertyNamingStrategy(PropertyNamingStrategies.SNAKE_CASE).build();
 
     static OrderMessage of(Scope scope, String reservationId, String user, String request, long reservedAtMs) {
         return new OrderMessage(SCHEMA_VERSION, Ids.messageId(reservationId), reservationId, request,
@@ -25,7 +23,12 @@ public record OrderMessage(
 
     /** Reads a body. Do not acknowledge one that fails here: as a dead letter it reaches a person. */
     public static OrderMessage parse(byte[] body) throws IOException {
-        OrderMessage message = JSON.readValue(body, OrderMessage.class);
+        OrderMessage message;
+        try {
+            message = JSON.readValue(body, OrderMessage.class);
+        } catch (JacksonException e) {
+            throw new IOException(e);
+        }
         if (message == null || message.schemaVersion != SCHEMA_VERSION) {
             throw new IOException("not an order message of schema_version " + SCHEMA_VERSION);
         }

@@ -6,7 +6,6 @@ import static seckill.contract.Vectors.find;
 import static seckill.contract.Vectors.list;
 import static seckill.contract.Vectors.text;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -18,6 +17,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import tools.jackson.databind.JsonNode;
 
 /** The library must make exactly the calls that the vectors recorded on a real Redis, and understand the replies. */
 class CallsTest {

@@ -7,7 +7,6 @@ import static seckill.contract.Vectors.number;
 import static seckill.contract.Vectors.section;
 import static seckill.contract.Vectors.text;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.HexFormat;
@@ -16,6 +15,7 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
 
 class FormulasTest {
     private static final Locale USUAL = Locale.getDefault();
@@ -68,7 +68,7 @@ class FormulasTest {
             String activity = text(row, "activity_id");
             long version = number(row, "activity_version");
             Map<Long, String> newKeys = new HashMap<>();
-            row.path("new_keys").forEachEntry((from, key) -> newKeys.put(Long.valueOf(from), key.textValue()));
+            row.path("new_keys").forEachEntry((from, key) -> newKeys.put(Long.valueOf(from), key.stringValue()));
             var redis = new FakeRedis();
             redis.open(new Scope(activity, "88001", version, 0), "buckets", "1");
             Sale sale = new RedisCatalog(redis, activity, text(row, "key"), newKeys).listing("88001").orElseThrow().onSale();
@@ -97,7 +97,7 @@ class FormulasTest {
         for (JsonNode row : section("scopes")) {
             Scope scope = scope(row);
             assertEquals(text(row, "tag"), scope.tag());
-            row.required("keys").forEachEntry((name, key) -> assertEquals(key.textValue(), switch (name) {
+            row.required("keys").forEachEntry((name, key) -> assertEquals(key.stringValue(), switch (name) {
                 case "req" -> scope.requestKey(text(row, "request_id"));
                 case "user" -> scope.userKey(text(row, "user_id"));
                 case "resv" -> scope.reservationKey(text(row, "reservation_id"));
