@@ -1,5 +1,5 @@
 # docker build -f deploy/Dockerfile --build-arg VERSION=1.2.0 -t reconciler .
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 ARG VERSION
 # The image's own Go may be older than the toolchain in go.mod.
 ENV GOTOOLCHAIN=auto

@@ -191,14 +191,14 @@ func (c *breakable) fewReloads() {
 	})
 }
 
-// topologyCounter counts CLUSTER SLOTS.
+// topologyCounter counts CLUSTER SHARDS, by which go-redis reads the topology.
 type topologyCounter struct {
 	net.Conn
 	fetches *atomic.Int64
 }
 
 func (c topologyCounter) Write(p []byte) (int, error) {
-	c.fetches.Add(int64(bytes.Count(p, []byte("\r\nslots\r\n"))))
+	c.fetches.Add(int64(bytes.Count(p, []byte("\r\nshards\r\n"))))
 	return c.Conn.Write(p)
 }
 

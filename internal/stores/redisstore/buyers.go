@@ -3,6 +3,7 @@ package redisstore
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -108,13 +109,14 @@ func (b *buyers) recheck(ctx context.Context, node *redis.Client) {
 
 // countCalls returns how many scripts that may write the node has run, or -1, and how many crowd signals it has had.
 func countCalls(ctx context.Context, node *redis.Client) (scripts, signals int64) {
-	stats := node.InfoMap(ctx, "commandstats")
-	if len(stats.Val()["Commandstats"]) == 0 {
+	info := node.Info(ctx, "commandstats")
+	if !strings.Contains(info.Val(), "cmdstat_") {
 		return -1, 0
 	}
 
+	stats := fieldsOf(info)
 	calls := func(name string) (count int64) {
-		_, _ = fmt.Sscanf(stats.Item("Commandstats", name), "calls=%d", &count) // a command that never ran has no line
+		_, _ = fmt.Sscanf(stats[name], "calls=%d", &count) // a command that never ran has no line
 		return count
 	}
 

@@ -37,8 +37,8 @@ func (s *Store) Nodes(ctx context.Context) []reconcile.RedisNode {
 
 func readNode(ctx context.Context, client *redis.Client) reconcile.RedisNode {
 	n := reconcile.RedisNode{Addr: client.Options().Addr, Unread: map[string]string{}}
-	info := newInfoCmd(ctx, "info", "replication", "memory", "persistence")
-	if err := client.Process(ctx, info); err != nil {
+	info := client.Info(ctx, "replication", "memory", "persistence")
+	if err := info.Err(); err != nil {
 		n.Unread["INFO"] = err.Error()
 	} else if err := readInfo(fieldsOf(info), &n); err != nil {
 		n.Unread["INFO"] = err.Error()

@@ -160,14 +160,11 @@ func (n *fakeNode) ProcessHook(redis.ProcessHook) redis.ProcessHook {
 		switch cmd := cmd.(type) {
 		case *redis.TimeCmd:
 			cmd.SetVal(ran.Add(time.Duration(n.clockError.Load())))
-		case *redis.InfoCmd:
+		case *redis.StringCmd:
 			if !n.silent {
 				calls := n.own.Load() + n.buyers*ran.Sub(n.began).Milliseconds()/1000
 				signals := n.checks * ran.Sub(n.began).Milliseconds() / 1000
-				cmd.SetVal(map[string]map[string]string{"Commandstats": {
-					"cmdstat_evalsha":       fmt.Sprintf("calls=%d,usec=1", calls),
-					"cmdstat_command|count": fmt.Sprintf("calls=%d,usec=1", signals),
-				}})
+				cmd.SetVal(fmt.Sprintf("# Commandstats\r\ncmdstat_evalsha:calls=%d,usec=1\r\ncmdstat_command|count:calls=%d,usec=1\r\n", calls, signals))
 			}
 		}
 		return nil

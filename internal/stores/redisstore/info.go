@@ -1,25 +1,19 @@
 package redisstore
 
 import (
-	"context"
-	"maps"
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 )
 
-// newInfoCmd prepares INFO or CLUSTER INFO. The latter has no headings, and go-redis panics on a field
-// above the first heading unless the nameless section exists.
-func newInfoCmd(ctx context.Context, args ...any) *redis.InfoCmd {
-	cmd := redis.NewInfoCmd(ctx, args...)
-	cmd.SetVal(map[string]map[string]string{"": {}})
-	return cmd
-}
-
-// fieldsOf returns the fields of all sections.
-func fieldsOf(info *redis.InfoCmd) map[string]string {
+// fieldsOf returns the fields of INFO or CLUSTER INFO. The parser of go-redis panics on a reply without headings.
+func fieldsOf(info *redis.StringCmd) map[string]string {
 	fields := map[string]string{}
-	for _, section := range info.Val() {
-		maps.Copy(fields, section)
+	for line := range strings.Lines(info.Val()) {
+		if name, value, found := strings.Cut(strings.TrimSpace(line), ":"); found {
+			fields[name] = value
+		}
 	}
+
 	return fields
 }

@@ -91,8 +91,8 @@ func (s *Store) refuseReplica(ctx context.Context) error {
 	defer cancel()
 	reply, err := client.Do(bound, "role").Slice()
 	if Withheld(err) {
-		info := client.InfoMap(bound, "replication")
-		reply, err = []any{info.Item("Replication", "role")}, info.Err()
+		info := client.Info(bound, "replication")
+		reply, err = []any{fieldsOf(info)["role"]}, info.Err()
 	}
 	switch {
 	case redis.HasErrorPrefix(err, "NOPERM"):

@@ -263,8 +263,7 @@ func (p *Prober) node(ctx context.Context, listed servicehealth.ClusterNode, dep
 		return n
 	}
 	pipe := client.Pipeline()
-	info := newInfoCmd(bound, "info", "server", "clients", "memory", "persistence", "stats", "replication", "cpu", "cluster")
-	_ = pipe.Process(bound, info) // it only queues the command
+	info := pipe.Info(bound, "server", "clients", "memory", "persistence", "stats", "replication", "cpu", "cluster")
 	slow := pipe.SlowLogGet(bound, slowEntries)
 	latency := pipe.Latency(bound)
 	pipeline.Run(bound, pipe)
@@ -279,8 +278,8 @@ func (p *Prober) node(ctx context.Context, listed servicehealth.ClusterNode, dep
 	readSlow(slow, &n)
 	readLatency(latency, &n)
 	if n.ClusterEnabled {
-		cluster := newInfoCmd(bound, "cluster", "info")
-		refused(&n, "CLUSTER INFO", client.Process(bound, cluster))
+		cluster := client.ClusterInfo(bound)
+		refused(&n, "CLUSTER INFO", cluster.Err())
 		n.Cluster = servicehealth.ParseClusterInfo(fieldsOf(cluster))
 	}
 	if depth == Full {

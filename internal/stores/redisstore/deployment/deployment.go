@@ -92,7 +92,7 @@ func answered(err error) bool {
 func NewClient(mode string, o *redis.UniversalOptions) redis.UniversalClient {
 	switch mode {
 	case Cluster:
-		return redis.NewClusterClient(o.Cluster())
+		return newClusterClient(o.Cluster())
 	case Sentinel:
 		return redis.NewFailoverClient(o.Failover())
 	default:
