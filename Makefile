@@ -7,15 +7,15 @@ MAKEFLAGS   += --no-print-directory
 
 GO            ?= go
 GOLANGCI_LINT := .bin/golangci-lint
-GOLANGCI_LINT_VERSION := v2.15.0
+GOLANGCI_LINT_VERSION := v2.16.0
 GOVULNCHECK   := .bin/govulncheck
-GOVULNCHECK_VERSION := v1.9.0
+GOVULNCHECK_VERSION := v1.11.0
 # The vulnerability database as a module: it comes through the module proxy and is the same for everyone.
 VULNDB_VERSION := v0.0.0-20261105234957-e22db6528018
 RUFF_VERSION  := 0.17.8
 MYPY_VERSION  := 2.5.0
-NFPM_VERSION  := v2.48.0
-GORELEASER_VERSION := v2.17.0
+NFPM_VERSION  := v2.49.1
+GORELEASER_VERSION := v2.20.7
 DEVSTACK      := .bin/devstack
 RECONCILER    := .bin/reconciler
 
@@ -251,27 +251,22 @@ lint-readability:
 	$(GO) run ./internal/devstack/cmd/readability
 
 .PHONY: lint-java
-lint-java: $(DEVSTACK)
-	@$(DEVSTACK) install-maven
+lint-java:
 	mvn -q -B -f examples/java checkstyle:check
 	mvn -q -B -f examples/spring compile checkstyle:check
 
 GUIDE_PYTHON := examples/python/buy.py
 
 .PHONY: lint-python
-lint-python: $(DEVSTACK)
-	@if [ ! -x .bin/python/bin/pip ]; then \
-		/usr/bin/python3 -c 'import ensurepip' 2>/dev/null || $(DEVSTACK) install-python; \
-		/usr/bin/python3 -m venv .bin/python; \
-	fi
+lint-python:
+	@[ -x .bin/python/bin/pip ] || python3 -m venv .bin/python
 	@.bin/python/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION)
 	.bin/python/bin/ruff check --quiet --no-cache internal/tests/examples/testdata/generated_client.py $(GUIDE_PYTHON)
 	.bin/python/bin/mypy --strict --cache-dir .bin/python/mypy-cache $(GUIDE_PYTHON)
 
 # It checks a copy, which keeps node_modules out of the examples.
 .PHONY: lint-javascript
-lint-javascript: $(DEVSTACK)
-	@$(DEVSTACK) install-node
+lint-javascript:
 	@mkdir -p .bin/javascript && rm -f .bin/javascript/*.js && cp examples/javascript/*.* .bin/javascript
 	@npm --prefix .bin/javascript install --loglevel error --ignore-scripts --no-audit --no-fund >/dev/null
 	npm --prefix .bin/javascript run --silent lint

@@ -1,4 +1,4 @@
-// Your backend's part of buy.js, for Node.js 18 or later. It holds the token, and decides who buys.
+// Your backend's part of buy.js, for Node.js 26. It holds the token, and decides who buys.
 
 /** @typedef {{code?: string, next?: string, reservation_id?: string, error?: string}} Reply */
 

@@ -1,15 +1,12 @@
 // Runs buy.js against a backend with relay.js, in which USER is logged in.
 // Usage: GATEWAY_URL=... GATEWAY_TOKEN=... node try.js ACTIVITY SKU USER
 
-import { webcrypto } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 
 import { buy } from "./buy.js";
 import { relay } from "./relay.js";
-
-globalThis.crypto ??= /** @type {Crypto} */ (webcrypto); // Node.js 18 lacks it
 
 const [activityId, skuId, userId] = process.argv.slice(2);
 

@@ -22,8 +22,8 @@ var condaNames = map[string]string{
 	"redis-server":         "redis-server",
 	"redis-tools":          "redis-server",
 	"postgresql":           "postgresql",
-	"default-jre-headless": "openjdk=21",
-	"default-jdk-headless": "openjdk=21",
+	"default-jre-headless": "openjdk=25",
+	"default-jdk-headless": "openjdk=25",
 	"maven":                "maven",
 }
 

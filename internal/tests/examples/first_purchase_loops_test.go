@@ -30,7 +30,7 @@ type loopProgram struct{ files, command string }
 
 var loopPrograms = []loopProgram{
 	{"shell/buy.sh", "bash buy.sh"},
-	{"python/buy.py", python + " buy.py"},
+	{"python/buy.py", "python3 buy.py"},
 	{"java/Buy.java", "java -XX:TieredStopAtLevel=1 -cp /usr/share/java/gson.jar Buy.java"},
 	{"javascript/*.*", "node try.js"},
 }
@@ -63,10 +63,7 @@ func (p loopProgram) run(t *testing.T, gateway, token, user string, deadline tim
 func TestSlowTheExampleLoops(t *testing.T) {
 	t.Parallel()
 
-	tools := devstack.Packages{
-		"curl": "curl", "jq": "jq", "openssl": "openssl", "python3": python, "nodejs": "node",
-		"default-jdk-headless": "javac", "libgoogle-gson-java": "/usr/share/java/gson.jar",
-	}
+	tools := devstack.Packages{"curl": "curl", "jq": "jq", "openssl": "openssl", "libgoogle-gson-java": "/usr/share/java/gson.jar"}
 	must(0, must(devstack.NewInstaller("", t.Output())).EnsurePackages(t.Context(), tools))
 
 	shop := plainshop.Open(t, stacktest.Shared(t), plainshop.Options{Settings: plainshop.Patient()})

@@ -16,7 +16,6 @@ func TestMatrixAGeneratedClientBuysAndPolls(t *testing.T) {
 		generator = "openapi-python-client==0.29.1"
 		user      = "9223372036854775807"
 	)
-	stacktest.Tool(t, "/usr/lib/python3.11/ensurepip", "python3-venv")
 	stack := stacktest.Shared(t)
 	s := openSale(t, stack, []string{stack.Redis().Addr()}, 10, 1)
 	s.start(s.build("consumer"))
@@ -24,9 +23,7 @@ func TestMatrixAGeneratedClientBuysAndPolls(t *testing.T) {
 	s.startService(s.gateway, stacktest.PatientGateway()...)
 
 	dir := t.TempDir()
-	bin := filepath.Join(dir, "venv", "bin")
-	s.run(python, "-m", "venv", filepath.Dir(bin))
-	s.run(bin+"/pip", "install", "--quiet", "--no-compile", generator)
+	bin := s.pythonWith(generator)
 	s.env = append(s.env, "PYTHONPATH="+dir)
 	s.run("sh", "-c", `PATH=$0:$PATH exec "$@"`, bin, // the generator runs ruff
 		"openapi-python-client", "generate", "--fail-on-warning", "--meta", "none", "--path", repository+"docs/gateway.openapi.json", "--output-path", filepath.Join(dir, "gateway_client"))
@@ -41,7 +38,6 @@ func TestMatrixAGeneratedClientBuysAndPolls(t *testing.T) {
 
 func TestMatrixAGeneratedClientForSpringBuysAndPolls(t *testing.T) {
 	t.Parallel()
-	installLanguages(t)
 
 	const generator = "org.openapitools:openapi-generator-cli:7.27.0"
 	const user = "ann+1@example.com"

@@ -278,7 +278,6 @@ var maven = sync.OnceValues(func() ([]byte, error) {
 
 func buildJava(t *testing.T) {
 	t.Helper()
-	installLanguages(t)
 	if out, err := maven(); err != nil {
 		t.Fatalf("mvn package: %v\n%s", err, out)
 	}

@@ -16,9 +16,6 @@ import (
 	"github.com/seckill/reconciler/internal/stores/rocketmq"
 )
 
-// python is Debian's interpreter, which sees the libraries that apt installs.
-const python = "/usr/bin/python3"
-
 const pythonScript = examplesDir + "python/reserve.py"
 
 // The script was written from docs/adopt/languages.md and the vectors alone, so this also tests the page.
@@ -27,17 +24,17 @@ func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 	if lines := bytes.Count(must(os.ReadFile(pythonScript)), []byte("\n")); lines >= 60 {
 		t.Errorf("the script has %d lines: it is to be read at a glance", lines)
 	}
-	installLanguages(t)
 	stack := stacktest.Shared(t)
 	s := openSale(t, stack, []string{stack.Redis().Addr()}, 700, 7)
 	s.start(s.build("consumer"))
+	python := s.pythonWith("redis==8.2.1") + "/python"
 
 	users := []string{"alice", "bob", "carol", "42", "A_b-9", "id:/ann.lee+1@shop=", strings.Repeat("x", 126)}
 	var messages []rocketmq.Outgoing
 	proxy, answerOnce := s.errorProxy()
 	answerOnce("ERR Connection timed out") // the first buyer's unit is taken nevertheless
 	for _, user := range users {
-		code, message := s.python(proxy, user, requestOf(user))
+		code, message := s.reserveIn(python, proxy, user, requestOf(user))
 		if diff := cmp.Diff(s.messageOf(user), message); code != "QUEUED" || diff != "" {
 			t.Fatalf("%s is told %s; the message (-Go +Python):\n%s", user, code, diff)
 		}
@@ -50,7 +47,7 @@ func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 		{"dave", "q.1", "INVALID_REQUEST"},
 		{"dave\n", "q-1", "INVALID_REQUEST"},
 	} {
-		if code, message := s.python(proxy, c.user, c.request); code != c.want || len(message.Body) > 0 {
+		if code, message := s.reserveIn(python, proxy, c.user, c.request); code != c.want || len(message.Body) > 0 {
 			t.Errorf("%q, %s: %s %s, want %s and no message", c.user, c.request, code, message.Body, c.want)
 		}
 	}
@@ -62,7 +59,7 @@ func TestSlowPythonMakesTheSameMessages(t *testing.T) {
 	}
 }
 
-func (s *sale) python(redis, user, request string) (code string, message rocketmq.Outgoing) {
+func (s *sale) reserveIn(python, redis, user, request string) (code string, message rocketmq.Outgoing) {
 	s.t.Helper()
 	out := s.run(python, pythonScript, redis, s.ActivityID, sku, "1", strconv.FormatInt(s.Buckets, 10), secret, user, request, tag)
 	var printed map[string]string

@@ -97,12 +97,15 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func installLanguages(t *testing.T) {
-	t.Helper()
-	languages := devstack.Packages{"default-jdk-headless": "javac", "maven": "mvn", "python3-redis": "/usr/lib/python3/dist-packages/redis"}
-	if err := must(devstack.NewInstaller("", t.Output())).EnsurePackages(t.Context(), languages); err != nil {
-		t.Fatal(err)
-	}
+// pythonWith installs a library in a new virtual environment, and returns the directory of its programs.
+func (s *sale) pythonWith(library string) (bin string) {
+	s.t.Helper()
+
+	dir := s.t.TempDir()
+	s.run("python3", "-m", "venv", dir)
+	s.run(dir+"/bin/pip", "install", "--quiet", "--no-compile", library)
+
+	return dir + "/bin"
 }
 
 // run returns the standard output of a command that must succeed.

@@ -29,7 +29,6 @@ reconciler gateway 2>gateway.log &`
 
 func TestSlowSpringShop(t *testing.T) {
 	t.Parallel()
-	installLanguages(t)
 
 	r := newReader(t)
 	r.run("mvn", "-q", "-B", "-f", examplesDir+"spring", "package")

@@ -51,10 +51,7 @@ func command() *cobra.Command {
 	dir := root.PersistentFlags().String("dir", ".run", "the stack's directory")
 	root.AddCommand(upCommand(dir), downCommand(dir), statusCommand(dir), withCommand(dir), testCommand(dir),
 		installCommand("compiler", "the C compiler that the race detector needs", devstack.Packages{"gcc": "gcc", "libc6-dev": "/usr/include/stdlib.h"}),
-		installCommand("python", "Python for Ruff and mypy", devstack.Packages{"python3-venv": "/usr/lib/python3.11/ensurepip"}),
-		installCommand("node", "Node.js for ESLint and tsc", devstack.Packages{"nodejs": "node", "npm": "npm"}),
-		installCommand("shellcheck", "ShellCheck", devstack.Packages{"shellcheck": "shellcheck"}),
-		installCommand("maven", "Maven for Checkstyle", devstack.Packages{"openjdk-17-jdk-headless": "javac", "maven": "mvn"}))
+		installCommand("shellcheck", "ShellCheck", devstack.Packages{"shellcheck": "shellcheck"}))
 	return root
 }
 
