@@ -92,7 +92,8 @@ func (s *Store) refuseReplica(ctx context.Context) error {
 	reply, err := client.Do(bound, "role").Slice()
 	if Withheld(err) {
 		info := client.Info(bound, "replication")
-		reply, err = []any{fieldsOf(info)["role"]}, info.Err()
+		reply = []any{fieldsOf(info)["role"]}
+		err = info.Err()
 	}
 	switch {
 	case redis.HasErrorPrefix(err, "NOPERM"):

@@ -28,7 +28,8 @@ class BuyController {
     ResponseEntity<ObjectNode> buy(@RequestHeader("X-Member") long member, @RequestBody ObjectNode click) {
         click.retain("activity_id", "sku_id", "request_id", "resume").put("user_id", Long.toString(member));
 
-        boolean eligible = orders.isEligible(member, click.path("activity_id").asString(""), click.path("sku_id").asString(""));
+        boolean eligible =
+                orders.isEligible(member, click.path("activity_id").asString(""), click.path("sku_id").asString(""));
 
         return eligible ? call("/v1/buy", click) : answerIneligible(click);
     }
