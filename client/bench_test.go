@@ -129,9 +129,11 @@ func (l load) run(t *testing.T, addrs []string, n int) measured {
 		failing.Store(false)
 	}
 	<-done
-	m := measured{name: l.name, elapsed: time.Since(began), tally: r.tally, story: story, replicas: l.nodes != nil, lag: lag()}
-	m.spent = r.meter().since(before)
-	m.truth = r.truth(units)
+	m := measured{
+		name: l.name, elapsed: time.Since(began), tally: r.tally, story: story, replicas: l.nodes != nil, lag: lag(),
+		spent: r.meter().since(before),
+		truth: r.truth(units),
+	}
 	m.judge(t, l.loses)
 	return m
 }

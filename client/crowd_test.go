@@ -70,7 +70,7 @@ type bucketTally struct {
 }
 
 func newCrowd(s *sale, g *client.Gateway) *crowd {
-	c := &crowd{sale: s, g: g, tally: tally{kinds: map[string]int{}, made: map[string]client.Result{}, buckets: make([]bucketTally, s.Buckets)}}
+	c := &crowd{sale: s, g: g, kinds: map[string]int{}, made: map[string]client.Result{}, buckets: make([]bucketTally, s.Buckets)}
 	now := time.Now()
 	for i := range c.buckets {
 		c.buckets[i].last = now

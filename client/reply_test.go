@@ -15,7 +15,7 @@ import (
 func TestWhatTheAppDoesNext(t *testing.T) {
 	t.Parallel()
 	accepted := func(status reservation.Status) client.Result {
-		return client.Result{ReserveReply: lua.ReserveReply{ReservationID: "r"}, Reservation: reservation.Reservation{Status: status}}
+		return client.Result{ReservationID: "r", Reservation: reservation.Reservation{Status: status}}
 	}
 	bought, polled := client.ReplyToReserve, func(state client.State, err error) client.Reply {
 		return client.ReplyToLookup(client.Query{}, client.Found{State: state}, err)

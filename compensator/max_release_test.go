@@ -19,9 +19,9 @@ type massRelease struct {
 }
 
 func newMassRelease() *massRelease {
-	m := &massRelease{ledger: ledger{
+	m := &massRelease{
 		use: map[reservation.Scope]ReleaseUse{scopeA: {}}, reserved: map[reservation.Scope]int64{scopeA: 1_000_000}, asked: map[string][]string{},
-	}}
+	}
 	m.gate = &FenceGate{Claims: m, Stock: m, Tasks: m, Max: MaxRelease{Percent: 5, Window: time.Hour}}
 	return m
 }

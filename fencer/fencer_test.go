@@ -79,7 +79,7 @@ func TestAHoldStopsARoundThatHasItsEvidence(t *testing.T) {
 		inputs[i].Member = reservation.Member{Scope: scope, Reservation: reservation.Reservation{Status: reservation.StatusReleasePending}}
 		inputs[i].Orders.State = reservation.OrderNone
 	}
-	f := &Fencer{Worker: worker.Worker{Actor: &worker.Actor{}, Scopes: h, SanityChecks: holdNone{}}, Settler: h, Resender: &sources{}, Silence: holdNone{}}
+	f := &Fencer{Actor: &worker.Actor{}, Scopes: h, SanityChecks: holdNone{}, Settler: h, Resender: &sources{}, Silence: holdNone{}}
 	if f.settle(t.Context(), inputs, worker.NewTally()); len(h.settled) != 1 || h.settled[0] != scopeB {
 		t.Errorf("released in %v, want only the scope that is not held", h.settled)
 	}

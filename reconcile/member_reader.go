@@ -131,7 +131,7 @@ func (r memberReader) inOtherBuckets(ctx context.Context, states []stockcount.Me
 		}
 		for bucket := range r.scopes[s.Scope].Version.Count {
 			if bucket != s.Scope.Bucket {
-				queries = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: s.Scope.VersionID().Scope(bucket), ID: s.ID}})
+				queries = append(queries, stockcount.MemberQuery{Scope: s.Scope.VersionID().Scope(bucket), ID: s.ID})
 				of = append(of, i)
 			}
 		}

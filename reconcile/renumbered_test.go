@@ -43,7 +43,7 @@ func TestTheOrdersNumberCounts(t *testing.T) {
 	s.run(o)
 	clean(t, s, "after one repair")
 	for i, b := range all {
-		hash := s.stocks.MemberStates(t.Context(), []stockcount.MemberQuery{{Ref: reservation.Ref{Scope: b.scope, ID: b.id}}})[0].Reservation
+		hash := s.stocks.MemberStates(t.Context(), []stockcount.MemberQuery{{Scope: b.scope, ID: b.id}})[0].Reservation
 		records, err := s.orders.Records(t.Context(), []string{b.id})
 		if err != nil {
 			t.Fatal(err)
@@ -78,7 +78,7 @@ func TestAnEmptyNumberIsFilledFromTheOrder(t *testing.T) {
 			want = ""
 		}
 
-		hash := s.stocks.MemberStates(t.Context(), []stockcount.MemberQuery{{Ref: reservation.Ref{Scope: b.scope, ID: b.id}}})[0].Reservation
+		hash := s.stocks.MemberStates(t.Context(), []stockcount.MemberQuery{{Scope: b.scope, ID: b.id}})[0].Reservation
 		if hash.OrderID != want {
 			t.Errorf("reservation %d has the number %q, want %q", i, hash.OrderID, want)
 		}

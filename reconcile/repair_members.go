@@ -138,7 +138,7 @@ func (p *repairer) settle(ctx context.Context, items []*item) {
 		}
 	}
 	worker.KeepNumbers(cases, func(v reservation.VersionID) bool { return p.keepsNumbers(ctx, v) })
-	c := &compensator.Compensator{Worker: worker.Worker{Actor: &worker.Actor{Effects: p.mender}}, Events: p.mender}
+	c := &compensator.Compensator{Actor: &worker.Actor{Effects: p.mender}, Events: p.mender}
 	noteResults(chosen, c.GiveBack(ctx, cases, worker.NewTally()))
 }
 
@@ -266,7 +266,7 @@ func (p *repairer) outranks(ctx context.Context, i *item) bool {
 	if reservation.ValidateID(userKey) != nil {
 		return false
 	}
-	other := p.members.read(ctx, []stockcount.MemberQuery{{Ref: reservation.Ref{Scope: i.query.Scope, ID: userKey}, UserID: own.state.Reservation.UserID}})[0]
+	other := p.members.read(ctx, []stockcount.MemberQuery{{Scope: i.query.Scope, ID: userKey, UserID: own.state.Reservation.UserID}})[0]
 	if other.err != nil {
 		return false
 	}

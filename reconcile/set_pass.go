@@ -44,7 +44,7 @@ func (s *suspects) origin() origin {
 	if s.query.ID != "" {
 		return origin{Ref: s.query.Ref}
 	}
-	return origin{Ref: reservation.Ref{Scope: s.result.Scope}, shard: s.result.Shard, requestID: s.result.RequestID}
+	return origin{Scope: s.result.Scope, shard: s.result.Shard, requestID: s.result.RequestID}
 }
 
 // settled reports whether another round could change nothing.

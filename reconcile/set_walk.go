@@ -286,7 +286,7 @@ func (p *setPass) indexPage(ctx context.Context, index reservation.Index, reques
 			continue
 		}
 		for _, id := range reply.IDs {
-			queries = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: s, ID: id}})
+			queries = append(queries, stockcount.MemberQuery{Scope: s, ID: id})
 		}
 		if !reply.Cursor.End {
 			next = append(next, stockcount.PageRequest{Scope: s, Cursor: reply.Cursor})

@@ -242,7 +242,7 @@ func (p *groupPass) idsToCompare(ctx context.Context, pages []orderPage) map[sku
 			if bucket == nil || mayHaveUnseenOrders {
 				ids[name] = append(ids[name], o.ReservationID)
 			} else {
-				skippable = append(skippable, stockcount.MemberQuery{Ref: reservation.Ref{Scope: bucket.Scope, ID: o.ReservationID}, UserID: o.UserID, RequestID: o.RequestID})
+				skippable = append(skippable, stockcount.MemberQuery{Scope: bucket.Scope, ID: o.ReservationID, UserID: o.UserID, RequestID: o.RequestID})
 			}
 		}
 	}
@@ -282,7 +282,7 @@ func (p *setPass) orderQueries(ctx context.Context, reading *stockcount.SKUReadi
 		if bucket != nil {
 			// Redis knows the buyer who reserved, even if the shop has since given the order to another user.
 			buyer := purchase.Of(records[o.ReservationID]).UserID
-			queries = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: bucket.Scope, ID: o.ReservationID}, UserID: buyer, RequestID: o.RequestID})
+			queries = append(queries, stockcount.MemberQuery{Scope: bucket.Scope, ID: o.ReservationID, UserID: buyer, RequestID: o.RequestID})
 		}
 	}
 

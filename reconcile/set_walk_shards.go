@@ -214,7 +214,7 @@ func (p *groupPass) shardPage(ctx context.Context, requests []ShardRequest) (pag
 			p.note(judgeResult(r), suspects{result: r})
 			// A malformed result may still name a reservation to compare.
 			if result, _ := reservation.ParseRequestResult(r.Value); result.Accepted() {
-				q := stockcount.MemberQuery{Ref: reservation.Ref{Scope: s, ID: result.ReservationID}, UserID: result.UserID, RequestID: r.RequestID}
+				q := stockcount.MemberQuery{Scope: s, ID: result.ReservationID, UserID: result.UserID, RequestID: r.RequestID}
 				value := ""
 				if reservation.RequestShard(r.RequestID) == r.Shard {
 					value = r.Value

@@ -101,7 +101,7 @@ func TestLeftoverInOneIndexOfAFinishedSale(t *testing.T) {
 	s.finish(bookings...)
 	var queries []stockcount.MemberQuery
 	for _, b := range bookings {
-		queries = append(queries, stockcount.MemberQuery{Ref: reservation.Ref{Scope: b.scope, ID: b.id}})
+		queries = append(queries, stockcount.MemberQuery{Scope: b.scope, ID: b.id})
 	}
 	for _, index := range []reservation.Index{reservation.SendPending, reservation.ReservationExpiry} {
 		s.do("zadd", reservation.DefaultKeyspace.Index(s.scopes[0], index), 1, bookings[0].id)

@@ -207,7 +207,7 @@ func TestDeficitIsFilledByATransfer(t *testing.T) {
 		if r.Summary[reconcile.CheckDeficit] != 0 || r.Summary[reconcile.CheckLostReservation] != 0 || r.Summary[reconcile.CheckAllocationMismatch] != 0 {
 			t.Fatalf("after filling: %+v", r.Findings)
 		}
-		rows, err := s.orders.Transfers(t.Context(), pgstore.TransferFilter{Selection: reservation.Selection{ActivityID: s.scopes[0].ActivityID}})
+		rows, err := s.orders.Transfers(t.Context(), pgstore.TransferFilter{ActivityID: s.scopes[0].ActivityID})
 		if err != nil || len(rows) != 1 || rows[0].Amount != 3 || rows[0].State != transfer.Done || rows[0].Reason != transfer.ReasonDeficit {
 			t.Errorf("%+v, %v", rows, err)
 		}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -350,7 +349,7 @@ func (f *frozenWorld) Sold(context.Context, string, string) ([]stockcount.SoldCo
 	f.w.traffic()
 	var counters []stockcount.SoldCounter
 	for _, v := range f.w.sku.Versions {
-		c := stockcount.SoldCounter{Version: v.Number, Row: ledger.Row{Total: v.Allocated}}
+		c := stockcount.SoldCounter{Version: v.Number, Total: v.Allocated}
 		for _, o := range f.orders {
 			if o.Version == v.Number {
 				c.Sold++

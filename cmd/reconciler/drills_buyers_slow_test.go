@@ -188,7 +188,7 @@ var refusalCommands = []struct {
 func (s *drillShop) noteCommand(command string) (after func()) {
 	for _, c := range refusalCommands {
 		if c.begins.MatchString(command) {
-			s.reasons = append(s.reasons, answercheck.Reason{Period: answercheck.Period{From: time.Now()}, Code: c.code})
+			s.reasons = append(s.reasons, answercheck.Reason{From: time.Now(), Code: c.code})
 		}
 	}
 	return func() {

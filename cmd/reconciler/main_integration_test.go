@@ -72,7 +72,7 @@ func seed(ctx context.Context, url string) error {
 	defer store.Close()
 	now := time.Now().UTC().Truncate(time.Second)
 	err = store.Registry.RegisterVersion(ctx, reservation.Version{
-		VersionID: reservation.VersionID{ActivityID: "10001", SKUID: "88001", Version: 7}, Total: 5, Buckets: 2,
+		ActivityID: "10001", SKUID: "88001", Version: 7, Total: 5, Buckets: 2,
 		StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(24 * time.Hour),
 	}, []reservation.Bucket{{ID: 0, Initial: 3, State: reservation.ScopeActive, Confirmed: true}, {ID: 1, Initial: 2}}, "test")
 	if err != nil {

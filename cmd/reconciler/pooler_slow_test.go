@@ -183,9 +183,9 @@ func newPooledShop(t *testing.T, mode string, size int) *pooledShop {
 	}
 	t.Cleanup(db.Close)
 	s := &pooledShop{
-		ownShop: ownShop{reconciled: &reconciled{
+		reconciled: &reconciled{
 			t: t, scope: stacktest.Scope(t), db: db, url: url, redis: stacktest.RedisTarget{Addrs: []string{stack.Redis().Addr()}}.Client(t),
-		}},
+		},
 		pooled: stacktest.PgBouncer(t, url, "pool_mode="+mode, fmt.Sprint("default_pool_size=", size)), poolSize: size, dir: filepath.Join(t.TempDir(), "plan"),
 	}
 	topic, group := stacktest.Topic(t, stack, 1)

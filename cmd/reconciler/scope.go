@@ -98,7 +98,7 @@ func (s *selector) explain(ctx context.Context, store *pgstore.Store, err error)
 
 // filter is the selection as the registry takes it.
 func (s *selector) filter() pgstore.ScopeFilter {
-	f := pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.activity, SKUID: s.sku}}
+	f := pgstore.ScopeFilter{ActivityID: s.activity, SKUID: s.sku}
 	if s.flags.Changed("version") {
 		f.Version = &s.version
 	}

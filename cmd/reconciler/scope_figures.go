@@ -48,7 +48,7 @@ func rolledVersions(ctx context.Context, store *pgstore.Store, shown []pgstore.R
 	var filters []pgstore.ScopeFilter
 	for _, stock := range pgstore.StocksOf(shown) {
 		s := stock.Scopes[0].Scope
-		filters = append(filters, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.ActivityID, SKUID: s.SKUID}})
+		filters = append(filters, pgstore.ScopeFilter{ActivityID: s.ActivityID, SKUID: s.SKUID})
 	}
 	scopes, err := store.Registry.ScopesOfAll(ctx, filters)
 	successors := map[reservation.VersionID]bool{}

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/opencontainers/go-digest"
-	"github.com/opencontainers/image-spec/specs-go"
 	oci "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
@@ -64,7 +63,7 @@ func (c contents) archive(programs []string) ([]byte, error) {
 }
 
 func newIndex(of ...oci.Descriptor) oci.Index {
-	return oci.Index{Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: oci.MediaTypeImageIndex, Manifests: of}
+	return oci.Index{SchemaVersion: 2, MediaType: oci.MediaTypeImageIndex, Manifests: of}
 }
 
 func (c contents) addVariant(l layout, programFile string) (oci.Descriptor, error) {
@@ -100,7 +99,7 @@ func (c contents) addVariant(l layout, programFile string) (oci.Descriptor, erro
 		},
 	}
 	variant := l.add(oci.MediaTypeImageManifest, encode(oci.Manifest{
-		Versioned: specs.Versioned{SchemaVersion: 2}, MediaType: oci.MediaTypeImageManifest,
+		SchemaVersion: 2, MediaType: oci.MediaTypeImageManifest,
 		Config: l.add(oci.MediaTypeImageConfig, encode(config)), Layers: []oci.Descriptor{l.add(oci.MediaTypeImageLayerGzip, packed.Bytes())},
 	}))
 	variant.Platform = &platform

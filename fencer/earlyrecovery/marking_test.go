@@ -24,7 +24,7 @@ func (p slowPager) Pages(_ context.Context, requests []worker.PageRequest) (repl
 	time.Sleep(time.Second)
 
 	for _, r := range requests {
-		reply := worker.PageReply{Page: reservation.Page{Scope: r.Scope, NowMS: time.Now().UnixMilli()}, End: true}
+		reply := worker.PageReply{Scope: r.Scope, NowMS: time.Now().UnixMilli(), End: true}
 		for _, b := range p.indexes[r.Scope] {
 			reply.Members = append(reply.Members, b.Member)
 		}

@@ -34,7 +34,7 @@ type Seen struct {
 // sumUp also replaces the memory. After an incomplete round, nothing is said to have ended.
 func (w *Walk) sumUp(r *round) Seen {
 	s := Seen{
-		Waits:    worker.Waits{Groups: w.groups.last, Scopes: map[string]time.Duration{}},
+		Groups: w.groups.last, Scopes: map[string]time.Duration{},
 		Complete: r.complete, Behind: r.behind,
 		Unsent: map[reservation.Scope]bool{}, Expired: map[reservation.Scope]bool{}, Stuck: map[reservation.Scope]bool{},
 		Unreleased: map[reservation.VersionID]int64{}, Unanswered: map[reservation.Scope][]worker.Unanswered{}, Repeated: w.repeated,

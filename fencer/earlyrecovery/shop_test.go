@@ -61,7 +61,7 @@ func inShop(t *testing.T, test func(s *shop)) {
 		s.policy = reservation.DefaultPolicy()
 		actor := &worker.Actor{Effects: s, Observe: func(context.Context) bool { return s.obstacle == observing }}
 		walk := &earlyrecovery.Walk{
-			Worker:  worker.Worker{Actor: actor, Scopes: s, SanityChecks: s, Policy: func() reservation.Policy { return s.policy }, Limits: worker.Limits{Batch: 1000}},
+			Actor: actor, Scopes: s, SanityChecks: s, Policy: func() reservation.Policy { return s.policy }, Limits: worker.Limits{Batch: 1000},
 			Paused:  func(_ context.Context, job string) bool { return s.obstacle == job },
 			Settler: s, Sender: s, Consumers: s,
 		}
@@ -86,12 +86,13 @@ func (s *shop) reserve(sku string) *buyer {
 
 	id := fmt.Sprintf("r%06d", len(s.buyers))
 	nowMS := time.Now().UnixMilli()
-	b := &buyer{message: reservation.MessageEvidence{State: reservation.MessagePending}, Member: reservation.Member{
-		Scope: reservation.Scope{ActivityID: "a", SKUID: sku, Version: 1}, ID: id,
+	b := &buyer{
+		message: reservation.MessageEvidence{State: reservation.MessagePending},
+		Scope:   reservation.Scope{ActivityID: "a", SKUID: sku, Version: 1}, ID: id,
 		Reservation: reservation.Reservation{
 			ID: id, UserID: id, MessageID: id, Status: reservation.StatusEnqueued, ReservedAtMS: nowMS, UpdatedAtMS: nowMS, ExpiresAtMS: nowMS + s.ttl.Milliseconds(),
 		},
-	}}
+	}
 
 	s.buyers[id] = b
 	s.indexes[b.Scope] = slices.Insert(s.indexes[b.Scope], s.placeAfter(b.Scope, b.cursor()), b)
@@ -182,7 +183,7 @@ func (s *shop) Occupied(context.Context) (map[reservation.Scope]error, error) {
 func (s *shop) Pages(_ context.Context, requests []worker.PageRequest) (replies []worker.PageReply) {
 	for _, r := range requests {
 		rest := s.indexes[r.Scope][s.placeAfter(r.Scope, r.After):]
-		reply := worker.PageReply{Page: reservation.Page{Scope: r.Scope, NowMS: time.Now().UnixMilli()}, Next: r.After, End: len(rest) < r.Limit}
+		reply := worker.PageReply{Scope: r.Scope, NowMS: time.Now().UnixMilli(), Next: r.After, End: len(rest) < r.Limit}
 
 		for _, b := range rest[:min(len(rest), r.Limit)] {
 			s.load.ids++

@@ -12,7 +12,7 @@ import (
 // cumulative has n things, evenly spread over the period.
 func cumulative(n int, length time.Duration, marks ...chart.Mark) chart.Cumulative {
 	c := chart.Cumulative{
-		ID: "a", Title: "<sold>", Period: chart.Period{From: noon, To: noon.Add(length)}, Marks: marks,
+		ID: "a", Title: "<sold>", From: noon, To: noon.Add(length), Marks: marks,
 		Format: func(n int64) string { return strconv.FormatInt(n, 10) },
 	}
 	for i := range n {

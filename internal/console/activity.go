@@ -34,7 +34,7 @@ func (c *Console) activity(w http.ResponseWriter, r *http.Request) error {
 	var data activityData
 	listing, cancel := c.withPatience(r.Context())
 	defer cancel()
-	scopes, err := c.Daemon.Postgres.Registry.Scopes(listing, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: id}, Live: true})
+	scopes, err := c.Daemon.Postgres.Registry.Scopes(listing, pgstore.ScopeFilter{ActivityID: id, Live: true})
 	if err != nil {
 		scopes, data.KnownAt, data.Outage = c.Daemon.Monitor.LiveScopes(listing)
 	}

@@ -80,7 +80,7 @@ func (c *Console) apiScopes(w http.ResponseWriter, r *http.Request) error {
 
 func (c *Console) writeScopes(w http.ResponseWriter, r *http.Request, answer scopeList) error {
 	registered, err := c.Daemon.Postgres.Registry.Scopes(r.Context(), pgstore.ScopeFilter{
-		Selection: reservation.Selection{ActivityID: r.URL.Query().Get("activity"), SKUID: r.URL.Query().Get("sku")}, Live: true,
+		ActivityID: r.URL.Query().Get("activity"), SKUID: r.URL.Query().Get("sku"), Live: true,
 	})
 	if err != nil {
 		return err

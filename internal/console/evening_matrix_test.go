@@ -17,7 +17,6 @@ import (
 	"github.com/seckill/reconciler/internal/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -97,9 +96,9 @@ func (e *evening) play(withTask func(path string)) {
 	e.version = 2
 	e.at(40*time.Minute, func() {
 		e.operate(func(m *sales.Manager) error {
-			_, err := m.Adjustment(ctx, sales.Adjustment{SupplyRequest: transfer.SupplyRequest{
+			_, err := m.Adjustment(ctx, sales.Adjustment{
 				Key: e.scope(1).VersionID(), Units: 300, Actor: "alice", Reason: reasons["delivery"],
-			}})
+			})
 			return err
 		})
 	})

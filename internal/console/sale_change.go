@@ -43,7 +43,7 @@ type saleChange struct {
 // changeSales previews a change on GET or with dry_run, and makes it on POST.
 func (c *Console) changeSales(action string) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		d := &saleChange{step: step{r: r}, Action: action}
+		d := &saleChange{r: r, Action: action}
 		err := c.applyChange(r, d)
 		switch {
 		case statusOf(err) == http.StatusNotFound:
@@ -319,7 +319,7 @@ func (d *saleChange) Sum() *versionRow {
 // apiChange makes a change for a route of the API, and answers with what answer makes of it.
 func (c *Console) apiChange(action string, answer func(*saleChange) any) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		d := &saleChange{step: step{r: r}, Action: action}
+		d := &saleChange{r: r, Action: action}
 		if err := c.applyChange(r, d); err != nil {
 			return err
 		}

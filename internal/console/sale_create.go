@@ -59,7 +59,7 @@ func (d *creation) Units(offers []sales.Offer) (units int64) {
 
 // create shows the form and its preview on GET or with dry_run, and creates or replaces the version on POST.
 func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
-	data := &creation{step: step{DryRun: true, r: r}, Replaces: r.PathValue("activity")}
+	data := &creation{DryRun: true, r: r, Replaces: r.PathValue("activity")}
 	status := http.StatusOK
 
 	switch {

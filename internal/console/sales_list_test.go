@@ -10,14 +10,13 @@ import (
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
-	"github.com/seckill/reconciler/reservation"
 )
 
 func TestManySales(t *testing.T) {
 	t.Parallel()
 	var all []*versionRow
 	for i := range int64(1000) {
-		all = append(all, &versionRow{VersionID: reservation.VersionID{ActivityID: "Autumn", SKUID: fmt.Sprintf("%03d", i)}, Status: inspect.SaleSelling, Figures: figures.Figures{Units: figures.Units{Left: figures.Count(1000 - i)}}})
+		all = append(all, &versionRow{ActivityID: "Autumn", SKUID: fmt.Sprintf("%03d", i), Status: inspect.SaleSelling, Units: figures.Units{Left: figures.Count(1000 - i)}})
 	}
 	all[100].Undecided, all[200].Verdict = 5, reconcile.VerdictDrift
 	all[900].Status, all[900].Stopped = inspect.SaleStopped, &inspect.Stopped{}

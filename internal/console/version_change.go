@@ -14,7 +14,7 @@ import (
 
 // changeVersion holds, pauses, resumes or closes a version's buckets.
 func (c *Console) changeVersion(w http.ResponseWriter, r *http.Request) error {
-	d := &saleChange{step: step{r: r}, Action: r.PostFormValue("action"), Single: true}
+	d := &saleChange{r: r, Action: r.PostFormValue("action"), Single: true}
 	id, err := c.applyToVersion(r, d)
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func (c *Console) holdActivity(r *http.Request) error {
 	if action != "hold" && action != "unhold" {
 		return failedWith(http.StatusBadRequest, "%q is not an action on an activity: hold or unhold", action)
 	}
-	return c.holdSelection(r, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: r.PathValue("activity")}, Live: true}, action)
+	return c.holdSelection(r, pgstore.ScopeFilter{ActivityID: r.PathValue("activity"), Live: true}, action)
 }
 
 // holdSelection holds the selected scopes, or lifts their hold.

@@ -100,7 +100,7 @@ func TestLastUnitsOfASkewedSaleAreSold(t *testing.T) {
 	if got := b.click(waiting, turn+1); len(got) != 30 {
 		t.Errorf("%d users got a unit that is not there", 30-len(got))
 	}
-	rows, err := b.postgres.Transfers(t.Context(), pgstore.TransferFilter{Selection: reservation.Selection{ActivityID: b.activity.ActivityID}})
+	rows, err := b.postgres.Transfers(t.Context(), pgstore.TransferFilter{ActivityID: b.activity.ActivityID})
 	if err != nil || len(rows) == 0 {
 		t.Fatalf("%d transfers, %v", len(rows), err)
 	}

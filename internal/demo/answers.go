@@ -90,7 +90,7 @@ func (p *play) reasons(clicks []answercheck.Click) []answercheck.Reason {
 	if units >= len(asked) {
 		return nil
 	}
-	return []answercheck.Reason{{Period: answercheck.Period{From: asked[units]}, Code: answercheck.SoldOut}}
+	return []answercheck.Reason{{From: asked[units], Code: answercheck.SoldOut}}
 }
 
 // excuses covers the buyers whose reservation the failover erased, and those who paid after their order was cancelled.

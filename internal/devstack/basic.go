@@ -74,17 +74,15 @@ type Options struct {
 // merge adds the services of an earlier start to those of the options.
 func (o Options) merge(old parts) parts {
 	return parts{
-		Redis:    o.Redis || old.Redis,
-		Cluster:  o.Cluster || old.Cluster,
-		Sentinel: o.Sentinel || old.Sentinel,
-		Postgres: o.Postgres || old.Postgres,
-		Brokers:  max(o.Brokers, old.Brokers),
-		Proxy:    o.Proxy || old.Proxy,
-		versions: versions{
-			RedisVersion:    cmp.Or(o.RedisVersion, os.Getenv(RedisVariable)),
-			PostgresVersion: cmp.Or(o.PostgresVersion, os.Getenv(PostgresVariable)),
-			RocketMQVersion: cmp.Or(o.RocketMQVersion, os.Getenv(RocketMQVariable)),
-		},
+		Redis:           o.Redis || old.Redis,
+		Cluster:         o.Cluster || old.Cluster,
+		Sentinel:        o.Sentinel || old.Sentinel,
+		Postgres:        o.Postgres || old.Postgres,
+		Brokers:         max(o.Brokers, old.Brokers),
+		Proxy:           o.Proxy || old.Proxy,
+		RedisVersion:    cmp.Or(o.RedisVersion, os.Getenv(RedisVariable)),
+		PostgresVersion: cmp.Or(o.PostgresVersion, os.Getenv(PostgresVariable)),
+		RocketMQVersion: cmp.Or(o.RocketMQVersion, os.Getenv(RocketMQVariable)),
 	}
 }
 

@@ -40,7 +40,7 @@ func TestAVersionThatCannotBeHadIsExplained(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err = in.choose(parts{Redis: true, versions: versions{RedisVersion: version}}); err == nil {
+		if err = in.choose(parts{Redis: true, RedisVersion: version}); err == nil {
 			err = in.ensureRedis(t.Context())
 		}
 		if err == nil || !strings.Contains(err.Error(), want) {

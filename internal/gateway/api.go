@@ -53,7 +53,7 @@ func (r *response) body() any {
 }
 
 func reject(status int, why string) response {
-	return response{Reply: client.Reply{Code: errorCodes[status], Next: client.NextStop}, Error: why, status: status}
+	return response{Code: errorCodes[status], Next: client.NextStop, Error: why, status: status}
 }
 
 // jsonType is shared by all responses, which saves an allocation for each.

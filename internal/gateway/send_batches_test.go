@@ -45,7 +45,7 @@ func TestBatchesUseASlowBrokerFullyAndAreStoredBeforeTheDaemonSends(t *testing.T
 				}
 
 				for _, m := range batch {
-					report(m, rocketmq.GatewayResult{SendResult: reservation.SendResult{Outcome: reservation.SendStored}, Took: took, Batched: true})
+					report(m, rocketmq.GatewayResult{Outcome: reservation.SendStored, Took: took, Batched: true})
 				}
 			}
 
@@ -65,7 +65,7 @@ func TestAnOvertakenBatchLowersTheLimitOnlyIfItWasSlow(t *testing.T) {
 	for took, want := range map[time.Duration]int{100 * time.Millisecond: 2 * 320, 2 * time.Second: 64} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newFakeBroker(t, 0, reservation.SendStored)
-			stored := rocketmq.GatewayResult{SendResult: reservation.SendResult{Outcome: reservation.SendStored}, Batched: true}
+			stored := rocketmq.GatewayResult{Outcome: reservation.SendStored, Batched: true}
 			earlier := b.beginning(32)
 			later := b.beginning(288)
 

@@ -43,7 +43,7 @@ func newFakeBroker(t *testing.T, takes time.Duration, outcome reservation.SendOu
 		takes, outcome := b.takes, b.outcome
 		b.mu.Unlock()
 		time.Sleep(takes)
-		return rocketmq.GatewayResult{SendResult: reservation.SendResult{Outcome: outcome}, Took: takes}
+		return rocketmq.GatewayResult{Outcome: outcome, Took: takes}
 	}
 	mark := func(_ context.Context, batch []client.Sent) error {
 		b.mu.Lock()
@@ -72,7 +72,7 @@ func singly(send func(reservation.Reservation, time.Time) rocketmq.GatewayResult
 					report(m, send(m.Reservation, m.StartBy))
 					<-slots
 				case <-time.After(time.Until(m.StartBy)):
-					report(m, rocketmq.GatewayResult{SendResult: reservation.SendResult{Outcome: reservation.SendUnavailable, Cause: rocketmq.CauseNotSent}})
+					report(m, rocketmq.GatewayResult{Outcome: reservation.SendUnavailable, Cause: rocketmq.CauseNotSent})
 				}
 			})
 		}

@@ -105,7 +105,7 @@ func (f *stagedFleet) play(name string, letter byte) {
 	if p == nil {
 		p = &stagedProcess{slot: len(f.Reports)}
 		f.running[name] = p
-		f.Reports = append(f.Reports, Stored{Report: Report{Name: name, StartedAt: clock}})
+		f.Reports = append(f.Reports, Stored{Name: name, StartedAt: clock})
 	}
 
 	stored := &f.Reports[p.slot]

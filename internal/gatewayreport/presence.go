@@ -53,7 +53,7 @@ func (w *Watch) findDown(f Fleet, open map[string]bool) []sighting {
 		return nil
 	}
 
-	down := sighting{Problem: Problem{Cause: CauseNotReporting}, timer: CauseNotReporting}
+	down := sighting{Cause: CauseNotReporting, timer: CauseNotReporting}
 	shortLived := f.where(func(i Instance) bool { return i.State != Reporting && i.uptime() < steadyAfter })
 	if open[CauseRestarting] || (len(shortLived) > 0 && !open[CauseNotReporting]) {
 		down.Cause = CauseRestarting

@@ -59,7 +59,7 @@ func TestAnswersCoverTheLastFiveMinutes(t *testing.T) {
 	var history History
 
 	// The instance answers one call per second, and each report is a little late.
-	last := Stored{Report: Report{Name: "a"}}
+	last := Stored{Name: "a"}
 	for second := int64(0); second <= 3600; second += 5 {
 		last.At = noon.Add(time.Duration(second*1000+second%7) * time.Millisecond)
 		history.Update(&last.Report, last.At, Counts{Purchases: ByCode{"SOLD_OUT": second}})

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/reservation"
 )
 
 // registryCopy holds the retained scopes. It is never changed, so jobs can share it.
@@ -33,7 +32,7 @@ func (c registryCopy) refreshed(ctx context.Context, registry pgstore.Registry, 
 	for _, a := range activities {
 		if c.revisions[a.ActivityID] != a.Revision {
 			delete(rows, a.ActivityID)
-			changed = append(changed, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: a.ActivityID}, RetainedAfter: retainedAfter})
+			changed = append(changed, pgstore.ScopeFilter{ActivityID: a.ActivityID, RetainedAfter: retainedAfter})
 		}
 	}
 

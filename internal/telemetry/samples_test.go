@@ -34,12 +34,12 @@ func sampled() *Metrics {
 	m.SetRedis([]servicehealth.RedisNode{
 		{
 			Addr: "r1", Role: servicehealth.RoleMaster, SlowTotal: 4, Clock: time.Second,
-			RedisInfo: servicehealth.RedisInfo{Version: "8.2.3", EvictedKeys: 2, MaxMemory: 100, UsedMemory: 70, GoodReplicas: 1, ConnectedReplicas: 1},
-			Replicas:  []servicehealth.RedisReplica{{Addr: "r2", BehindBytes: 5, AckSeconds: 1}, {Addr: "r4", BehindBytes: 9}},
-			Cluster:   servicehealth.ClusterState{Known: true, OK: true},
-			Latency:   []servicehealth.LatencyEvent{{Event: "fork", Max: 50 * time.Millisecond}},
+			Version: "8.2.3", EvictedKeys: 2, MaxMemory: 100, UsedMemory: 70, GoodReplicas: 1, ConnectedReplicas: 1,
+			Replicas: []servicehealth.RedisReplica{{Addr: "r2", BehindBytes: 5, AckSeconds: 1}, {Addr: "r4", BehindBytes: 9}},
+			Cluster:  servicehealth.ClusterState{Known: true, OK: true},
+			Latency:  []servicehealth.LatencyEvent{{Event: "fork", Max: 50 * time.Millisecond}},
 		},
-		{Addr: "r2", Role: servicehealth.RoleReplica, RedisInfo: servicehealth.RedisInfo{GoodReplicas: -1, LinkUp: true}, SlowTotal: -1},
+		{Addr: "r2", Role: servicehealth.RoleReplica, GoodReplicas: -1, LinkUp: true, SlowTotal: -1},
 		{Addr: "r3", Role: servicehealth.RoleUnknown, Err: errors.New("refused")},
 		{Addr: "s1", Role: servicehealth.RoleSentinel},
 	}, 400*time.Millisecond, true)

@@ -16,7 +16,7 @@ type dueIndex struct{ nowMS int64 }
 
 func (x *dueIndex) Pages(_ context.Context, requests []worker.PageRequest) []worker.PageReply {
 	r := requests[0]
-	reply := worker.PageReply{Page: reservation.Page{Scope: r.Scope, NowMS: x.nowMS}, Next: r.After}
+	reply := worker.PageReply{Scope: r.Scope, NowMS: x.nowMS, Next: r.After}
 
 	for score := int64(1); score <= x.nowMS && (r.UntilMS == 0 || score <= r.UntilMS) && len(reply.Members) < r.Limit; score++ {
 		id := strconv.FormatInt(score, 10)

@@ -111,7 +111,7 @@ func (o Offer) Check() error {
 func (k *SKUReading) Offer(v Version, units int64, books transfer.Books) Offer {
 	facts, _ := k.Counted(v, units)
 	o := Offer{
-		Sale: ledger.Sale{Version: facts}, LacksRow: facts.Row == nil && k.StockView,
+		Version: facts, LacksRow: facts.Row == nil && k.StockView,
 		Unasked: v.Unasked, Revision: v.Revision, Imported: v.Imported, journalRows: maxRowsPerBucket(books.Version.Transfers),
 		Buckets: map[int64]BucketCount{}, Records: k.Records,
 	}

@@ -196,7 +196,7 @@ func (g *group) attemptsOf(ctx context.Context, claims []pgstore.RecentClaim) ([
 	byID := make(map[string]*attempt, len(claims))
 	var refs []reservation.Ref
 	for i, c := range claims {
-		attempts[i] = attempt{Ref: reservation.Ref{Scope: c.Scope(), ID: c.ID}, reservedAtMS: g.nowMS - c.Age.Milliseconds()}
+		attempts[i] = attempt{Scope: c.Scope(), ID: c.ID, reservedAtMS: g.nowMS - c.Age.Milliseconds()}
 		byID[c.ID] = &attempts[i]
 		for _, s := range bySKU[c.SKUID] {
 			if c.MayBeIn(s) {
@@ -215,7 +215,7 @@ func (g *group) attemptsOf(ctx context.Context, claims []pgstore.RecentClaim) ([
 }
 
 func attemptOf(m reservation.Member) attempt {
-	return attempt{Ref: reservation.Ref{Scope: m.Scope, ID: m.ID}, userID: m.Reservation.UserID, reservedAtMS: m.Reservation.ReservedAtMS}
+	return attempt{Scope: m.Scope, ID: m.ID, userID: m.Reservation.UserID, reservedAtMS: m.Reservation.ReservedAtMS}
 }
 
 // readMembers reads reservations from Redis in batches, and visits each one whose keys are not damaged.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/compensator"
-	"github.com/seckill/reconciler/reservation"
 )
 
 func limitOf(percent float64, least int64) limit {
@@ -163,7 +162,7 @@ func TestRejectionStorm(t *testing.T) {
 		var attempts []attempt
 		for _, r := range c.runs {
 			for i := range r.attempts {
-				one := attempt{Ref: reservation.Ref{ID: strconv.Itoa(len(attempts))}, reservedAtMS: int64(len(attempts)), outcome: r.outcome}
+				one := attempt{ID: strconv.Itoa(len(attempts)), reservedAtMS: int64(len(attempts)), outcome: r.outcome}
 				if r.users > 0 {
 					one.userID = fmt.Sprint("u", i%r.users)
 				}

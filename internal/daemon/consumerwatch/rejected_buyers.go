@@ -88,7 +88,7 @@ func (r *rejectionReview) rejectedInSKUs(ctx context.Context, skus []string, sin
 	}
 
 	// A search stops at maxHashesRead. Shuffling gives every SKU a chance to be read in some pass.
-	rand.Shuffle(len(skus), func(i, j int) { skus[i], skus[j] = skus[j], skus[i] }) //nolint:gosec // the order is no secret
+	rand.Shuffle(len(skus), func(i, j int) { skus[i], skus[j] = skus[j], skus[i] })
 
 	var search claimSearch
 

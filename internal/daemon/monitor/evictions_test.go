@@ -24,7 +24,7 @@ func TestOnlyEvictionsAfterTheFirstReadingAreARise(t *testing.T) {
 		var e pgstore.Evictions
 		role := servicehealth.RoleReplica
 		for _, n := range c.readings {
-			e = withReadings(e, []servicehealth.RedisNode{{Addr: "r", Role: role, RedisInfo: servicehealth.RedisInfo{EvictedKeys: n}}}, time.Now())
+			e = withReadings(e, []servicehealth.RedisNode{{Addr: "r", Role: role, EvictedKeys: n}}, time.Now())
 			e = withReadings(e, nil, time.Now()) // the node is down for a probe, and comes back as master
 			role = servicehealth.RoleMaster
 		}

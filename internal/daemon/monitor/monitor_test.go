@@ -32,7 +32,7 @@ func TestStockOfEveryCondition(t *testing.T) {
 		registered, snapshots = append(registered, r), append(snapshots, s)
 	}
 	has := func(available int64) redisstore.Snapshot {
-		return redisstore.Snapshot{SnapshotReply: lua.SnapshotReply{State: lua.StateActive, Initial: 9, Available: available, Reserved: 9 - available}}
+		return redisstore.Snapshot{State: lua.StateActive, Initial: 9, Available: available, Reserved: 9 - available}
 	}
 	hold := &pgstore.Hold{By: "alice"}
 	add(1, 0, redisstore.Snapshot{}, nil)

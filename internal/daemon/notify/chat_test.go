@@ -67,7 +67,7 @@ func TestALongNotificationFitsAndKeepsItsHaltsAndItsLink(t *testing.T) {
 	long := texts.Verbatim(strings.Repeat(`库存"<&`, 3000))
 	in := state{level: inspect.Bad, summary: inspect.StatusSummary{Selling: inspect.Line{Short: long}, Money: inspect.Line{Short: long}, Next: inspect.Line{Short: long}}}
 	for i := range 100 {
-		in.firing = append(in.firing, incident{Trouble: inspect.Trouble{Key: fmt.Sprintf("%03d", i), Title: texts.Sentences(texts.Verbatim(strconv.Itoa(i)), long), Halt: 1}})
+		in.firing = append(in.firing, incident{Key: fmt.Sprintf("%03d", i), Title: texts.Sentences(texts.Verbatim(strconv.Itoa(i)), long), Halt: 1})
 	}
 	for _, ch := range channelsOf(c.Notify, false) {
 		answer := ch.send(t.Context(), notification{state: in, sender: senderOf(c)})

@@ -18,7 +18,7 @@ func polls(n int, affected counts) []counts { return slices.Repeat([]counts{affe
 // notified returns the notifications about one incident that has these counts, poll by poll.
 func notified(script ...[]counts) (sent []notification) {
 	w := watcher{incidents: map[string]*incident{}}
-	next := notification{sender: sender{language: texts.English}, delivered: state{level: inspect.Good}}
+	next := notification{language: texts.English, delivered: state{level: inspect.Good}}
 	for _, affected := range slices.Concat(script...) {
 		r := readingOf("b")
 		r.troubles[0].Affected = affected

@@ -135,8 +135,8 @@ func (e *episode) inActivityOf(waits []inspect.EndedWait) *episode {
 	first := slices.MinFunc(waits, func(a, b inspect.EndedWait) int { return a.From.Compare(b.From) })
 
 	return &episode{
-		Incident: pgstore.Incident{Problem: e.Problem, ActivityID: first.ActivityID, StartedAt: first.From, SeenAt: e.SeenAt, Ended: true},
-		worst:    presence{title: e.worst.title},
+		Problem: e.Problem, ActivityID: first.ActivityID, StartedAt: first.From, SeenAt: e.SeenAt, Ended: true,
+		worst: presence{title: e.worst.title},
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/report/inspect"
-	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -42,8 +41,8 @@ func TestWhichWaitsAnIncidentCountsInTheEnd(t *testing.T) {
 		"an outage concerns them all": {"", slices.Concat(waits(4, "a", 0, 115), waits(5, "z", 100, 115)), ": 9 buyers have waited up to 115 s"},
 	} {
 		over := episode{
-			Incident: pgstore.Incident{ActivityID: c.activity, StartedAt: at(0), SeenAt: at(120), Ended: true},
-			worst:    presence{Impact: inspect.Impact{Buyers: 3, LongestWait: 100 * time.Second}, title: texts.Verbatim("why")},
+			ActivityID: c.activity, StartedAt: at(0), SeenAt: at(120), Ended: true,
+			worst: presence{Impact: inspect.Impact{Buyers: 3, LongestWait: 100 * time.Second}, title: texts.Verbatim("why")},
 		}
 
 		var got []string

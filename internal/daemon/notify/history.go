@@ -110,7 +110,7 @@ func (h *history) observe(began time.Time, r reading, notified state) {
 	found := presences(r, notified)
 	for key, p := range found {
 		if h.current[key] == nil && p.withoutTask > 0 {
-			h.current[key] = &episode{Incident: pgstore.Incident{Problem: key.problem, ActivityID: key.activityID, StartedAt: began}, outage: p.outage}
+			h.current[key] = &episode{Problem: key.problem, ActivityID: key.activityID, StartedAt: began, outage: p.outage}
 		}
 	}
 

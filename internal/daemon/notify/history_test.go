@@ -100,7 +100,7 @@ func TestAnIncidentStartsWithItsSymptomAndEndsWithItsWorstFigures(t *testing.T) 
 	unsold := func(units int64, second int) inspect.Incident {
 		title := texts.Verbatim(fmt.Sprint(units, " units for ", second))
 
-		return inspect.Incident{Impact: inspect.Impact{Lasted: time.Duration(second) * time.Second}, Problem: "unsold", Title: title, Count: units, IsSymptom: true}
+		return inspect.Incident{Lasted: time.Duration(second) * time.Second, Problem: "unsold", Title: title, Count: units, IsSymptom: true}
 	}
 
 	for name, c := range map[string]struct {

@@ -40,7 +40,7 @@ func senderOf(c config.Config) sender {
 }
 
 func testNotification(c config.Config) notification {
-	return notification{state: state{level: inspect.Good, changedAt: time.Now()}, sender: senderOf(c), test: true}
+	return notification{level: inspect.Good, changedAt: time.Now(), sender: senderOf(c), test: true}
 }
 
 // newlyFiring returns the incidents that the channel has not been notified of, including a scope that is halted again

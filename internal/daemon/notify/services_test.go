@@ -39,8 +39,8 @@ var chatServices = []string{"dingtalk", "feishu", "wecom", "slack"}
 func notifying(base string) config.Config {
 	c := config.Default()
 	c.Admin.PublicURL = "https://ops.example.com/seckill"
-	c.Notify.DingTalk = config.SignedRobot{Robot: config.Robot{URL: base + "/dingtalk?access_token=t0kent0ken"}, Secret: robotSecret}
-	c.Notify.Feishu = config.SignedRobot{Robot: config.Robot{URL: base + "/feishu/t0kent0ken"}, Secret: robotSecret}
+	c.Notify.DingTalk = config.SignedRobot{URL: base + "/dingtalk?access_token=t0kent0ken", Secret: robotSecret}
+	c.Notify.Feishu = config.SignedRobot{URL: base + "/feishu/t0kent0ken", Secret: robotSecret}
 	c.Notify.WeCom.URL, c.Notify.Slack.URL = base+"/wecom?key=t0kent0ken", base+"/slack/t0kent0ken"
 	return c
 }

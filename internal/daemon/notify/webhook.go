@@ -284,7 +284,7 @@ func opened(t pgstore.Task, lang texts.Language) Event {
 }
 
 func closed(t Task) Event {
-	e := Event{Envelope: Envelope{Event: EventTaskClosed, ID: fmt.Sprintf("task-%d-closed", t.ID)}, Task: t}
+	e := Event{Event: EventTaskClosed, ID: fmt.Sprintf("task-%d-closed", t.ID), Task: t}
 	if t.halts() {
 		e.Event = EventHaltClosed
 	}

@@ -41,7 +41,7 @@ func paused(from, until int) []Reason {
 }
 
 func excuse(cause Cause, from int, codes ...string) []Excuse {
-	return []Excuse{{Period: Period{From: second(from)}, RequestID: "q", Cause: cause, Codes: codes}}
+	return []Excuse{{From: second(from), RequestID: "q", Cause: cause, Codes: codes}}
 }
 
 func TestRules(t *testing.T) {

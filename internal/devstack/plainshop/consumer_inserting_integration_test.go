@@ -46,7 +46,7 @@ func TestTheConsumerTellsUniqueViolationsApartOnAPartitionedTable(t *testing.T) 
 		{"a first-time buyer", "4", "new", consumer.ConsumeRetryLater},
 	} {
 		body := fmt.Appendf(nil, `{"activity_id":"1","sku_id":"1","user_id":%q,"reservation_id":%q}`, tt.user, tt.reservation)
-		if got := c.consume(t.Context(), []*primitive.MessageExt{{Message: primitive.Message{Body: body}}}); got != tt.want {
+		if got := c.consume(t.Context(), []*primitive.MessageExt{{Body: body}}); got != tt.want {
 			t.Errorf("%s: the consumer returns %v, want %v", tt.name, got, tt.want)
 		}
 	}

@@ -52,7 +52,7 @@ func (s *Shop) startUnlistedGateway(settings []string) *Gateway {
 	s.tb.Helper()
 
 	g := &Gateway{
-		Service:     buyer.Service{Addr: stacktest.FreeAddr(s.tb), Token: stacktest.GatewayToken, Unmarked: true},
+		Addr: stacktest.FreeAddr(s.tb), Token: stacktest.GatewayToken, Unmarked: true,
 		MetricsAddr: stacktest.FreeAddr(s.tb),
 		shop:        s,
 	}

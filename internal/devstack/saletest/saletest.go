@@ -113,7 +113,7 @@ func Register(tb testing.TB, databaseURL string, of reservation.Scope, units ...
 	}
 	defer store.Close()
 	v := reservation.Version{
-		VersionID: reservation.VersionID{ActivityID: of.ActivityID, SKUID: of.SKUID, Version: of.Version}, Total: sum(units), Buckets: int64(len(units)),
+		ActivityID: of.ActivityID, SKUID: of.SKUID, Version: of.Version, Total: sum(units), Buckets: int64(len(units)),
 	}
 	v.StartsAt, v.EndsAt, v.RetentionUntil = times(of)
 	var buckets []reservation.Bucket

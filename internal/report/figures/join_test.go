@@ -68,7 +68,7 @@ func TestWithheldUnitsCountOnceAcrossRolls(t *testing.T) {
 
 	var explore func(history []string)
 	explore = func(history []string) {
-		m := &withholdingSKU{modelSKU: modelSKU{available: modelUnits}}
+		m := &withholdingSKU{available: modelUnits}
 		m.open(modelUnits)
 
 		for _, event := range history {
@@ -186,7 +186,7 @@ func TestAStoredRollKeepsItsTotal(t *testing.T) {
 		"five were never restocked": {kept: 25, next: 75, held: 5, total: 100},
 		"five were delivered":       {kept: 20, next: 85, total: 105},
 	} {
-		stock := Stock{SKUStock: pgstore.SKUStock{Kept: map[int64]int64{1: c.kept}}}
+		stock := Stock{Kept: map[int64]int64{1: c.kept}}
 		old := Counted{Buckets: rolled(bucketOf(1, 100)), Units: Units{Sold: 20, Left: 80 - c.held, HeldByCancelled: c.held}}
 		next := Counted{Buckets: bucketOf(2, c.next), Units: Units{Left: Count(c.next)}}
 

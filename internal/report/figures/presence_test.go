@@ -14,8 +14,8 @@ import (
 func TestOnlyARolledOrUnopenedBucketMayBeMissing(t *testing.T) {
 	t.Parallel()
 
-	there := redisstore.Snapshot{SnapshotReply: lua.SnapshotReply{State: lua.StateActive}}
-	gone := redisstore.Snapshot{SnapshotReply: lua.SnapshotReply{Initial: -1, Available: -1, Reserved: -1}}
+	there := redisstore.Snapshot{State: lua.StateActive}
+	gone := redisstore.Snapshot{Initial: -1, Available: -1, Reserved: -1}
 	silent := redisstore.Snapshot{Err: io.EOF}
 	opened := time.Now()
 

@@ -32,7 +32,7 @@ func (m *modelSKU) open(units int64) {
 
 	scope := reservation.Scope{ActivityID: "a", SKUID: "s", Version: int64(len(m.orders) + 1)}
 	m.stock.Scopes = append(m.stock.Scopes, pgstore.RegisteredScope{Scope: scope, Total: units, ConfirmedAt: time.Now(), EndsAt: time.Now().Add(time.Hour)})
-	m.snapshots = append(m.snapshots, redisstore.Snapshot{SnapshotReply: lua.SnapshotReply{State: lua.StateActive, Initial: units, Available: units}})
+	m.snapshots = append(m.snapshots, redisstore.Snapshot{State: lua.StateActive, Initial: units, Available: units})
 	m.orders = append(m.orders, Orders{Holding: Unknown, CountedAt: time.Now()})
 }
 

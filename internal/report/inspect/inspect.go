@@ -99,7 +99,7 @@ func (i *Inspector) candidates(ctx context.Context, in In) ([]candidate, error) 
 	err := i.Stores.PostgresErr
 	var registered []pgstore.RegisteredScope
 	if err == nil {
-		registered, err = i.Stores.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: in.ActivityID, SKUID: in.SKUID}, Live: true})
+		registered, err = i.Stores.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: in.ActivityID, SKUID: in.SKUID, Live: true})
 	}
 	switch {
 	case err != nil && len(named) == 0:

@@ -32,8 +32,8 @@ func TestTheCurrentRoundsCancellationsAreNoSurplus(t *testing.T) {
 			stocks:  map[reservation.VersionID]pgstore.VersionStock{second: {HasRow: true, Row: ledger.Row{Total: 15, Sold: 5}}},
 		}
 		rounds := ledger.Rounds{
-			{Version: ledger.Version{Number: 1, Quota: 5}},
-			{Version: ledger.Version{Number: 2, Quota: 10}, Available: 10 - c.held},
+			{Number: 1, Quota: 5},
+			{Number: 2, Quota: 10, Available: 10 - c.held},
 		}
 
 		evidence := e.evidence(stockcount.SKU{}, rounds)

@@ -28,8 +28,8 @@ func (s rolledShop) rounds() (_ ledger.Rounds, goods int64) {
 	}
 
 	return ledger.Rounds{
-		{Version: ledger.Version{Number: 1, Quota: 10, Rolled: true, Orders: ledger.Orders{Active: 6, Cancelled: 4}, Row: &old}, AtRoll: atRoll, Passed: 30},
-		{Version: ledger.Version{Number: 2, Quota: 30, Row: &ledger.Row{Total: moved - s.writtenOff}}},
+		{Number: 1, Quota: 10, Rolled: true, Active: 6, Cancelled: 4, Row: &old, AtRoll: atRoll, Passed: 30},
+		{Number: 2, Quota: 30, Row: &ledger.Row{Total: moved - s.writtenOff}},
 	}, atRoll.Total - atRoll.Sold + s.restocked - s.writtenOff
 }
 
@@ -122,7 +122,7 @@ func TestTheAdviceMovesOnlyTheRestockedUnitsOfUnusualRows(t *testing.T) {
 	t.Parallel()
 
 	round := func(quota, active int64, row ledger.Row) ledger.Round {
-		return ledger.Round{Version: ledger.Version{Number: 1, Quota: quota, Orders: ledger.Orders{Active: active, Cancelled: 5}, Row: &row}}
+		return ledger.Round{Number: 1, Quota: quota, Active: active, Cancelled: 5, Row: &row}
 	}
 	rolled := func(r ledger.Round, atRoll ledger.Row) ledger.Round {
 		r.Rolled = true
@@ -146,7 +146,7 @@ func TestTheAdviceMovesOnlyTheRestockedUnitsOfUnusualRows(t *testing.T) {
 		"no roll, and the total is lowered":     {replaced(ledger.Row{Total: 20, Sold: 15}), 80, 85},
 		"no roll, and it is lowered in part":    {replaced(ledger.Row{Total: 70, Sold: 15}), 80, 85},
 	} {
-		rounds := ledger.Rounds{c.old, {Version: ledger.Version{Number: 2, Quota: 80, Row: &ledger.Row{Total: c.total}}}}
+		rounds := ledger.Rounds{c.old, {Number: 2, Quota: 80, Row: &ledger.Row{Total: c.total}}}
 
 		if left := obeyAll(rounds); left != "" || rounds[1].Row.Total != c.want {
 			t.Errorf("%s: the new row shows %d units, want %d. The advice is %q", name, rounds[1].Row.Total, c.want, left)

@@ -41,8 +41,8 @@ func TestTheAdviceAfterARollFitsTheStockTable(t *testing.T) {
 		f.Replaced = ReplacedRounds{reference: c.reference, skus: []skuRounds{{
 			buckets: f.Scopes, hasView: hasView, current: reservation.VersionID{ActivityID: "a", SKUID: "s", Version: 2},
 			rounds: ledger.Rounds{
-				{Version: ledger.Version{Number: 1, Quota: 20, Rolled: true, Orders: ledger.Orders{Active: 17, Cancelled: 3}, Row: c.old}},
-				{Version: ledger.Version{Number: 2, Quota: 80, Row: c.current}, Available: 80},
+				{Number: 1, Quota: 20, Rolled: true, Active: 17, Cancelled: 3, Row: c.old},
+				{Number: 2, Quota: 80, Row: c.current, Available: 80},
 			},
 		}}}
 
@@ -75,8 +75,10 @@ func TestAShortageNamesTheUnitsThatAreFreeInAnOldRow(t *testing.T) {
 		"two are delivered too": {20, 77, "version 1 in your stock table by 3; raise that of version 2 by 3."},
 		"nothing is lacking":    {20, 80, ""},
 	} {
-		old := ledger.Version{Number: 1, Quota: 30, Rolled: true, Row: &ledger.Row{Total: 25, Sold: c.active}}
-		old.Orders = ledger.Orders{Active: c.active, Cancelled: 30 - c.active}
+		old := ledger.Version{
+			Number: 1, Quota: 30, Rolled: true, Row: &ledger.Row{Total: 25, Sold: c.active},
+			Orders: ledger.Orders{Active: c.active, Cancelled: 30 - c.active},
+		}
 		current := ledger.Version{Number: 2, Quota: 80, Withheld: 80 - c.total, Row: &ledger.Row{Total: c.total}}
 
 		f := healthy()

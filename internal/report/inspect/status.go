@@ -72,7 +72,7 @@ func heldBack(all []pgstore.Job, lease pgstore.LeaseHolder) (jobs []string) {
 // While PostgreSQL cannot list the scopes, it reads the fallback ones from Redis.
 func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservation.Scope) (Status, error) {
 	s := Status{PostgresErr: i.Stores.PostgresErr, RedisErr: i.Stores.RedisErr, Scopes: fallback}
-	f := &facts{Sources: Sources{Postgres: i.Stores.Postgres, Redis: i.Stores.Redis, Allocator: i.Allocator, Config: i.Config, WithNextSale: true}, now: time.Now(), postgresDown: true}
+	f := &facts{Postgres: i.Stores.Postgres, Redis: i.Stores.Redis, Allocator: i.Allocator, Config: i.Config, WithNextSale: true, now: time.Now(), postgresDown: true}
 	if s.PostgresErr == nil {
 		s.PostgresErr = i.readPostgres(ctx, f, &s)
 	}

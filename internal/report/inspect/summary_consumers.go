@@ -168,11 +168,9 @@ func noConsumer(g worker.Group, first pgstore.RegisteredScope) symptom {
 	reason, step := explainGroup(g)
 
 	return symptom{
-		Problem: Problem{
-			Title: texts.Say("consumer.deserted", "what", reason, "activity", first.Scope.ActivityID), reason: reason,
-			Step: texts.Sentences(sentence(reason), step), Path: salePath(first.Scope.VersionID()), Command: "reconciler doctor",
-			rank: rankBuyers, notifies: atOnce, kind: kindNoConsumer, cause: g.Name, risk: taskkind.NoRisk, impact: impacts{},
-		},
+		Title: texts.Say("consumer.deserted", "what", reason, "activity", first.Scope.ActivityID), reason: reason,
+		Step: texts.Sentences(sentence(reason), step), Path: salePath(first.Scope.VersionID()), Command: "reconciler doctor",
+		rank: rankBuyers, notifies: atOnce, kind: kindNoConsumer, cause: g.Name, risk: taskkind.NoRisk, impact: impacts{},
 		explains: func(Problem) bool { return false },
 	}
 }

@@ -87,7 +87,7 @@ func (f *facts) atStake(s sales) bool {
 
 func (f *facts) conditions(s sales, symptoms []symptom) (all []Condition) {
 	if n := len(s.stopped) - s.unread; n > 0 {
-		symptoms = append([]symptom{{Problem: Problem{count: int64(n)}, impacts: SaleCannotSell}}, symptoms...)
+		symptoms = append([]symptom{{count: int64(n), impacts: SaleCannotSell}}, symptoms...)
 	}
 	for _, name := range []string{SaleCannotSell, BuyersStuck, UnitsUnsold, OrdersWithoutStock} {
 		c, lasted := Condition{Type: name, Status: "false"}, time.Duration(0)
@@ -228,11 +228,9 @@ func (f *facts) stuckBuyers(waits []waiting) (all []symptom) {
 	for _, w := range slices.DeleteFunc(slices.Clone(waits), func(w waiting) bool { return w.harmless }) {
 		daemonSends := w.Cause == worker.WaitUnsent || w.Cause == worker.WaitLost
 		all = append(all, symptom{
-			Problem: Problem{
-				Title: texts.Say("labelled", "label", waited(w.Buyers, w.Longest, w.Cause != worker.WaitUnknown), "text", w.reason), Step: w.step,
-				Path: salePath(w.Sale), rank: rankBuyers, kind: pgstore.WaitingBuyers + w.Cause, version: w.Sale, risk: taskkind.BuyersWait, count: int64(w.Buyers),
-				reason: w.reason, impact: f.withNewcomers(w),
-			},
+			Title: texts.Say("labelled", "label", waited(w.Buyers, w.Longest, w.Cause != worker.WaitUnknown), "text", w.reason), Step: w.step,
+			Path: salePath(w.Sale), rank: rankBuyers, kind: pgstore.WaitingBuyers + w.Cause, version: w.Sale, risk: taskkind.BuyersWait, count: int64(w.Buyers),
+			reason: w.reason, impact: f.withNewcomers(w),
 			impacts: BuyersStuck, lasted: w.Longest, buyers: w.buyers,
 			explains: func(c Problem) bool {
 				return c.rank == rankService || (daemonSends && stopsWork(c)) || slices.Contains(w.kinds, c.kind) || w.awaitsGroupOf(c)

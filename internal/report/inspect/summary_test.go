@@ -33,9 +33,9 @@ func (f *facts) addBucket(sku string, version, bucket int64) {
 		Scope: reservation.Scope{ActivityID: "a", SKUID: sku, Version: version, Bucket: bucket},
 		State: reservation.ScopeActive, StartsAt: f.now.Add(-time.Hour), EndsAt: f.now.Add(time.Hour),
 	})
-	f.Snapshots = append(f.Snapshots, redisstore.Snapshot{SnapshotReply: lua.SnapshotReply{
+	f.Snapshots = append(f.Snapshots, redisstore.Snapshot{
 		TimeMS: f.now.UnixMilli(), State: lua.StateActive, Initial: 10, Available: 4, Reserved: 6,
-	}})
+	})
 }
 
 func (f *facts) addTask(kind, cause string, count int64) {

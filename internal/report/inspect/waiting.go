@@ -59,7 +59,7 @@ func (w Waits) AddAll(ctx context.Context, report *reconcile.Report) {
 
 // each gathers the evidence of the undecided reservations, as the fencer would. reservation_expiry holds them all.
 func (w Waits) each(ctx context.Context, sends *scanner.Dispatcher, scopes []reservation.Scope, most int, tally *worker.Tally, do func(reservation.Input, *worker.Tally)) {
-	reader := fencer.Fencer{Worker: worker.Worker{Claims: w.Orders, Policy: w.Config.Policy}, Messages: w.Messages, Resender: sends}
+	reader := fencer.Fencer{Claims: w.Orders, Policy: w.Config.Policy, Messages: w.Messages, Resender: sends}
 	walk, limits := worker.Walk{Index: reservation.ReservationExpiry, All: true}, worker.Limits{Batch: w.Config.Fencer.Batch, Items: most, Time: statusLimit}
 	walk.Each(ctx, w.Redis, scopes, limits, tally, func(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
 		for _, in := range reader.Inputs(ctx, pages, tally) {

@@ -55,7 +55,7 @@ func (p Purchase) GotNothing() bool { return p.Outcome == Refused || p.Outcome =
 func PurchaseOf(m reservation.Member, record reservation.Record) Purchase {
 	r := m.Reservation
 	p := Purchase{
-		Ref: reservation.Ref{Scope: m.Scope, ID: m.ID}, UserID: r.UserID, Outcome: Unexplained, ReservedAt: atMS(r.ReservedAtMS),
+		Scope: m.Scope, ID: m.ID, UserID: r.UserID, Outcome: Unexplained, ReservedAt: atMS(r.ReservedAtMS),
 		HoldsUnit: !m.Missing && r.Status != reservation.StatusReleased || m.Missing && (m.InExpiry || m.InPending),
 	}
 	claim := cmp.Or(record.Claim, &reservation.Claim{})
@@ -104,7 +104,7 @@ func (p *Purchase) takeRelease(r reservation.Reservation, claim reservation.Clai
 func storedPurchase(row pgstore.ReleasedReservation) Purchase {
 	scope := reservation.Scope{ActivityID: row.ActivityID, SKUID: row.SKUID, Version: row.Version, Bucket: row.Bucket}
 	return Purchase{
-		Ref: reservation.Ref{Scope: scope, ID: row.ReservationID}, UserID: row.UserID, Outcome: storedOutcome(row), Reason: row.Reason,
+		Scope: scope, ID: row.ReservationID, UserID: row.UserID, Outcome: storedOutcome(row), Reason: row.Reason,
 		ReservedAt: orZero(row.ReservedAt), DecidedAt: orZero(row.DecidedAt),
 	}
 }

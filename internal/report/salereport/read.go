@@ -110,7 +110,7 @@ func (r *Reader) eachSKU(ctx context.Context, q Query, do func(*skuReading) erro
 	if err := reservation.ValidateSaleID(q.SKUID); err != nil && q.SKUID != "" {
 		return fmt.Errorf("the SKU: %w", err)
 	}
-	registered, err := r.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: q.ActivityID, SKUID: q.SKUID}})
+	registered, err := r.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: q.ActivityID, SKUID: q.SKUID})
 	if err != nil {
 		return err
 	}

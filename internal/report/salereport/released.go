@@ -96,7 +96,7 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 
 // UnknownBuyers is [ReleasedList].Unknown, without an export.
 func (r *Reader) UnknownBuyers(ctx context.Context, activityID, skuID string) ([]texts.Text, error) {
-	registered, err := r.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activityID, SKUID: skuID}})
+	registered, err := r.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: activityID, SKUID: skuID})
 	if err != nil {
 		return nil, err
 	}

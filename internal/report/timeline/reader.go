@@ -43,7 +43,7 @@ func Read(ctx context.Context, store *pgstore.Store, scopes []pgstore.Registered
 func read(ctx context.Context, store *pgstore.Store, scopes []pgstore.RegisteredScope, readOrders func() (versionOrders, error)) Activity {
 	records, err := store.ActivityRecords(ctx, scopes)
 	if err != nil {
-		return Activity{Timeline: Timeline{Events: []Event{}, Unread: err.Error()}}
+		return Activity{Events: []Event{}, Unread: err.Error()}
 	}
 	orders, err := readOrders()
 	a := Of(Facts{records, scopes, orders})

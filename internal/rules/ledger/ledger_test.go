@@ -20,7 +20,7 @@ func equal(t *testing.T, what string, got, want any) {
 func counter(total, sold int64) *ledger.Row { return &ledger.Row{Total: total, Sold: sold} }
 
 func version(quota, active int64, row *ledger.Row) ledger.Version {
-	return ledger.Version{Quota: quota, Orders: ledger.Orders{Active: active}, Row: row}
+	return ledger.Version{Quota: quota, Active: active, Row: row}
 }
 
 // This is the table of the package's documentation, for each form of the stock view.

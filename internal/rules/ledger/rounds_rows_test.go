@@ -8,7 +8,7 @@ import (
 
 func TestEqualRowsCountOnceUnlessEachMatchesItsOrders(t *testing.T) {
 	round := func(orders, total, sold int64) ledger.Round {
-		return ledger.Round{Version: ledger.Version{Orders: ledger.Orders{Active: orders}, Row: &ledger.Row{Total: total, Sold: sold}}}
+		return ledger.Round{Active: orders, Row: &ledger.Row{Total: total, Sold: sold}}
 	}
 
 	for name, c := range map[string]struct {
@@ -29,8 +29,8 @@ func TestAnEqualRowIsARoundsOwnOnlyAfterARoll(t *testing.T) {
 	for rolled, want := range map[bool]int64{true: 3, false: 0} {
 		row := &ledger.Row{Total: 20, Sold: 5}
 		rounds := ledger.Rounds{
-			{Version: ledger.Version{Quota: 8, Rolled: rolled, Orders: ledger.Orders{Active: 5, Cancelled: 3}, Row: row}},
-			{Version: ledger.Version{Quota: 20, Orders: ledger.Orders{Active: 5}, Row: row}, Available: 15},
+			{Quota: 8, Rolled: rolled, Active: 5, Cancelled: 3, Row: row},
+			{Quota: 20, Active: 5, Row: row, Available: 15},
 		}
 		if got := rounds.CancelledOffSale().InOldRows; got != want {
 			t.Errorf("rolled %t: %d units are in an old row, want %d", rolled, got, want)

@@ -79,7 +79,7 @@ type checkRun struct {
 
 // Run looks and compares. plan is called before the connections end, unless it is nil.
 func Run(ctx context.Context, o Options, plan func(*Result, *pgstore.Shop) error) (*Result, error) {
-	l := &checkRun{Options: o, Result: Result{OwnSelect: o.Orders}}
+	l := &checkRun{Options: o, OwnSelect: o.Orders}
 	var err error
 	if l.shop, err = pgstore.OpenShop(ctx, o.Config.Postgres, "reconciler check"); err != nil {
 		return nil, err

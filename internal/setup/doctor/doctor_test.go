@@ -60,10 +60,8 @@ var at = time.Unix(10_000, 0)
 func master() servicehealth.RedisNode {
 	return servicehealth.RedisNode{
 		Addr: "r1", Role: servicehealth.RoleMaster, SlowTotal: 0, Refused: map[string]error{},
-		RedisInfo: servicehealth.RedisInfo{
-			Version: "8.2.3", MaxMemory: 100, UsedMemory: 10, ConnectedReplicas: 1, GoodReplicas: 1, ClusterEnabled: true,
-			AOFEnabled: true, AOFWriteOK: true, AOFRewriteOK: true, SnapshotOK: true,
-		},
+		Version: "8.2.3", MaxMemory: 100, UsedMemory: 10, ConnectedReplicas: 1, GoodReplicas: 1, ClusterEnabled: true,
+		AOFEnabled: true, AOFWriteOK: true, AOFRewriteOK: true, SnapshotOK: true,
 		Replicas: []servicehealth.RedisReplica{{Addr: "r2", Online: true}}, Cluster: servicehealth.ClusterState{Known: true, OK: true},
 		Config: map[string]string{"slowlog-log-slower-than": "2000", "latency-monitor-threshold": "5"},
 		Settings: &reconcile.RedisNode{

@@ -119,7 +119,7 @@ func (k *Keeper) readRecipients(ctx context.Context, m transfer.Move) (takers []
 			continue
 		}
 
-		request := reservation.RestoreRequest{Ref: reservation.Ref{Scope: m.Scope, ID: id}, Order: purchase.Of(records[id])}
+		request := reservation.RestoreRequest{Scope: m.Scope, ID: id, Order: purchase.Of(records[id])}
 		request.Order.CreatedAt = cmp.Or(request.Order.CreatedAt, rules.now)
 
 		at := len(takers)

@@ -68,7 +68,7 @@ func (a *Approver) restore(ctx context.Context, w *work, results []*Result) {
 			order.RequestID = s.Reservation.RequestID
 			order.UserID = s.Reservation.UserID
 		}
-		requests[i] = reservation.RestoreRequest{Ref: reservation.Ref{Scope: r.Scope, ID: r.ID}, Order: order}
+		requests[i] = reservation.RestoreRequest{Scope: r.Scope, ID: r.ID, Order: order}
 	}
 
 	soldOut := false
@@ -224,7 +224,7 @@ func (a *Approver) release(ctx context.Context, results []*Result, cases []worke
 }
 
 func (a *Approver) compensator() *compensator.Compensator {
-	return &compensator.Compensator{Worker: worker.Worker{Actor: &worker.Actor{Effects: a.keeper()}}, Gate: a.gate, Events: a.redis}
+	return &compensator.Compensator{Actor: &worker.Actor{Effects: a.keeper()}, Gate: a.gate, Events: a.redis}
 }
 
 func refusal(script string, code any) texts.Text {

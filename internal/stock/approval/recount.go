@@ -88,7 +88,7 @@ func (s anyStock) Stocks(ctx context.Context, scopes []reservation.Scope) []stoc
 	replies := s.Store.Stocks(ctx, scopes)
 	for i := range replies {
 		if r := &replies[i]; strings.HasPrefix(r.Malformed, "stock.") {
-			*r = stockcount.StockReply{Stock: stockcount.Stock{SendPending: r.SendPending, Expiry: r.Expiry}}
+			*r = stockcount.StockReply{SendPending: r.SendPending, Expiry: r.Expiry}
 		}
 	}
 	return replies

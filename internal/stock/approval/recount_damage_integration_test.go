@@ -36,7 +36,7 @@ func TestAPauseAndARecountWorkWhateverTheCountersHold(t *testing.T) {
 				}
 				s.compare()
 
-				request := sales.StateRequest{Choice: sales.Choice{ActivityID: s.scope.ActivityID, Version: &s.scope.Version}}
+				request := sales.StateRequest{ActivityID: s.scope.ActivityID, Version: &s.scope.Version}
 				request.Actor = "operator"
 				request.Reason = "recount"
 				if _, err := s.daemon.Services.Sales.Close(t.Context(), request); err == nil {

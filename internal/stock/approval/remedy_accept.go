@@ -272,9 +272,10 @@ func (a *Approver) placeEdits(ctx context.Context, scope reservation.Scope, page
 // of the claim's SKU, which defaults to the finding's. If none has the hash, it returns the bucket of the finding.
 func (a *Approver) homeOf(ctx context.Context, found reservation.Ref, claim *reservation.Claim) (reservation.Scope, error) {
 	claim = cmp.Or(claim, &reservation.Claim{})
-	registered, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true, Selection: reservation.Selection{
+	registered, err := a.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{
+		Live:       true,
 		ActivityID: cmp.Or(claim.ActivityID, found.Scope.ActivityID), SKUID: cmp.Or(claim.SKUID, found.Scope.SKUID),
-	}})
+	})
 	if err != nil {
 		return found.Scope, err
 	}

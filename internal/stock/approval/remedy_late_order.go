@@ -95,7 +95,7 @@ func (s subject) lostAfterRelease() (Action, texts.Text) {
 func (a *Approver) readBuyerKeys(ctx context.Context, scope reservation.Scope, subjects []subject) error {
 	queries := make([]stockcount.MemberQuery, len(subjects))
 	for i, s := range subjects {
-		queries[i] = stockcount.MemberQuery{Ref: reservation.Ref{Scope: scope, ID: s.ID}, UserID: s.Reservation.UserID}
+		queries[i] = stockcount.MemberQuery{Scope: scope, ID: s.ID, UserID: s.Reservation.UserID}
 		if s.Missing && len(s.record.Orders) > 0 {
 			order := purchase.Of(s.record)
 			queries[i].UserID = order.UserID

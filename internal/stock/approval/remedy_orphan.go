@@ -194,15 +194,15 @@ func (a *Approver) settleOrphans(ctx context.Context, scope reservation.Scope, i
 		if claim := records[id].Claim; found && claim != nil && claim.OrderID != "" {
 			// The order does not count as active, so the script takes no unit.
 			order := reservation.Order{OrderID: claim.OrderID, RequestID: request.RequestID, UserID: request.UserID, CreatedAt: claim.ClaimedAt}
-			named = append(named, reservation.RestoreRequest{Ref: reservation.Ref{Scope: scope, ID: id}, Order: order})
+			named = append(named, reservation.RestoreRequest{Scope: scope, ID: id, Order: order})
 		} else {
-			withoutBuyer = append(withoutBuyer, &Result{Proposal: Proposal{Scope: scope, ID: id}})
+			withoutBuyer = append(withoutBuyer, &Result{Scope: scope, ID: id})
 		}
 	}
 
 	restored = map[string]bool{}
 	for i, reply := range (redisstore.Mender{Mendable: a.redis}).Restore(ctx, named) {
-		r := &Result{Proposal: Proposal{ID: named[i].ID}}
+		r := &Result{ID: named[i].ID}
 		r.restored(reply)
 		results = append(results, r)
 		restored[r.ID] = true

@@ -128,7 +128,7 @@ func (a *Approver) recount(ctx context.Context, plan Plan, p Proposal, by Act) (
 		return nil, err
 	}
 
-	r.Before = Values{World: World{Recount: p.Expected.Recount}}
+	r.Before = Values{Recount: p.Expected.Recount}
 	switch {
 	case now == nil:
 		r.set(Already, texts.Say("recount.right"))
@@ -218,5 +218,5 @@ func (a *Approver) readRecounted(ctx context.Context, scope reservation.Scope) V
 	if err != nil {
 		return Values{}
 	}
-	return Values{World: World{Recount: &Recounting{State: state, Seen: seen}}, Stock: a.stock(ctx, scope)}
+	return Values{Recount: &Recounting{State: state, Seen: seen}, Stock: a.stock(ctx, scope)}
 }

@@ -53,8 +53,10 @@ func (s *shop) withhold(unasked int64) {
 func (s *shop) hour(n int) time.Time { return s.now.Add(time.Duration(n) * time.Hour) }
 
 func (s *shop) create(id reservation.VersionID, from, until int) {
-	b := stores.LiveBucket{Current: id.Version}
-	b.RegisteredScope = pgstore.RegisteredScope{Scope: id.Scope(0), State: reservation.ScopeActive, StartsAt: s.hour(from), EndsAt: s.hour(until)}
+	b := stores.LiveBucket{
+		Current:         id.Version,
+		RegisteredScope: pgstore.RegisteredScope{Scope: id.Scope(0), State: reservation.ScopeActive, StartsAt: s.hour(from), EndsAt: s.hour(until)},
+	}
 	b.Redis.SnapshotReply = lua.SnapshotReply{TimeMS: s.now.UnixMilli(), State: lua.StateActive, Initial: 10, Available: 10}
 	s.buckets = append(s.buckets, b)
 }

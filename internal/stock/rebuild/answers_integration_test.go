@@ -338,8 +338,8 @@ func TestALostSaleCanBePaused(t *testing.T) {
 		winner := s.sell(b[0], 1)[0]
 		s.lose(b[0])
 		_, err := s.sales.Pause(s.ctx, sales.StateRequest{
-			Choice:        sales.Choice{ActivityID: s.activity},
-			ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: "bob", Reason: "wrong price"},
+			ActivityID: s.activity,
+			Actor:      "bob", Reason: "wrong price",
 		})
 		s.must(err)
 		plan := s.rebuild(rebuild.Rebuilt)

@@ -58,7 +58,7 @@ func (v *Version) Counted() bool { return v.Outcome != Refused }
 
 // describeStates says which state each planned version has after its rebuild.
 func (b *Rebuilder) describeStates(ctx context.Context, p *Plan) error {
-	registered, err := b.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: p.ActivityID}, Live: true})
+	registered, err := b.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: p.ActivityID, Live: true})
 	if err != nil {
 		return err
 	}

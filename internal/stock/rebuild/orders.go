@@ -54,7 +54,7 @@ func newHolder(scope *reservation.Scope, id string, record reservation.Record) *
 // cancelled since it was read, reselling returns its unit as usual.
 func (h *holder) request() reservation.RestoreRequest {
 	return reservation.RestoreRequest{
-		Ref:   reservation.Ref{Scope: *h.scope, ID: h.id},
+		Scope: *h.scope, ID: h.id,
 		Order: reservation.Order{OrderID: h.orderID, RequestID: h.requestID, UserID: h.userID, CreatedAt: h.createdAt, Active: true},
 	}
 }

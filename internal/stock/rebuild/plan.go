@@ -173,7 +173,7 @@ func (b *Rebuilder) findLost(ctx context.Context, activityID string) (*Plan, err
 		return nil, fmt.Errorf("activity: %w", err)
 	}
 
-	registered, err := b.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activityID}, Live: true})
+	registered, err := b.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: activityID, Live: true})
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/reservation"
 )
 
 // Readiness says whether a sample of orders has what a rebuild needs.
@@ -63,7 +62,7 @@ func (r *Readiness) note(column, id string) {
 // skusWithSeveralVersions says, by activity and SKU, whether there is more than one live version. Listing only bucket 0
 // gives one row per version.
 func skusWithSeveralVersions(ctx context.Context, store *pgstore.Store) (map[[2]string]bool, error) {
-	live, err := store.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{Bucket: new(int64)}, Live: true})
+	live, err := store.Registry.Scopes(ctx, pgstore.ScopeFilter{Bucket: new(int64), Live: true})
 	several := map[[2]string]bool{}
 	for _, b := range live {
 		sku := [2]string{b.Scope.ActivityID, b.Scope.SKUID}

@@ -146,8 +146,8 @@ func TestResumingARebuiltActivityKeepsThePausesOfItsSKUs(t *testing.T) {
 	s.lose(b...)
 	s.rebuild(rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Blocked)
 	_, err := s.sales.Resume(s.ctx, sales.StateRequest{
-		Choice:        sales.Choice{ActivityID: s.activity},
-		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: "alice", Reason: "as advised"},
+		ActivityID: s.activity,
+		Actor:      "alice", Reason: "as advised",
 	})
 	s.must(err)
 	s.wantStock("PAUSED 10/10, ACTIVE 10/10, PAUSED 10/10", b...)

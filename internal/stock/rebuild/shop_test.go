@@ -141,9 +141,9 @@ func (s *shop) transfer(from, to reservation.Scope, units int64) {
 
 func (s *shop) adjustment(to reservation.Scope, units int64) {
 	s.t.Helper()
-	_, err := s.sales.Adjustment(s.ctx, sales.Adjustment{SupplyRequest: transfer.SupplyRequest{
+	_, err := s.sales.Adjustment(s.ctx, sales.Adjustment{
 		Key: to.VersionID(), Bucket: &to.Bucket, Units: units, Actor: "test", Reason: fmt.Sprint("delivery of ", units),
-	}})
+	})
 	s.must(err)
 }
 

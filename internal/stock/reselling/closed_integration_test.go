@@ -15,9 +15,9 @@ import (
 func (s *sale) close(scope reservation.Scope) {
 	s.t.Helper()
 	_, err := s.operator().Close(s.t.Context(), sales.StateRequest{
-		Choice:        sales.Choice{ActivityID: scope.ActivityID, SKUs: []string{scope.SKUID}, Version: &scope.Version, Bucket: &scope.Bucket},
-		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: "alice", Reason: "over"},
-		Exact:         true,
+		ActivityID: scope.ActivityID, SKUs: []string{scope.SKUID}, Version: &scope.Version, Bucket: &scope.Bucket,
+		Actor: "alice", Reason: "over",
+		Exact: true,
 	})
 	s.must(err)
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -39,7 +38,7 @@ func TestCancelledOrdersAreNoDifferenceInTheOffer(t *testing.T) {
 	s.equal("following", []int64{s.follow(false).Units, s.available()}, []int64{-1, 3})
 	s.equal("afterwards", quick(), []string(nil))
 
-	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: -1, Actor: "alice"}})
+	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{Key: s.scope.VersionID(), Units: -1, Actor: "alice"})
 	s.must(err)
 	s.equal("the shop's total after a withdrawal", s.shopTotals(), "6")
 	s.want(s.twice(), "", 2)
@@ -50,7 +49,7 @@ func TestARepeatedWithdrawalNamesItsUnitsAlsoInADryRun(t *testing.T) {
 	s := newSelling(t, 10)
 	for _, dryRun := range []bool{false, true} {
 		done, err := s.operator().Adjustment(t.Context(), sales.Adjustment{
-			SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: -3, Actor: "alice"}, DryRun: dryRun,
+			Key: s.scope.VersionID(), Units: -3, Actor: "alice", DryRun: dryRun,
 		})
 		s.must(err)
 		s.equal("repeated, and the units", []any{done.Repeated, done.Units}, []any{dryRun, int64(-3)})

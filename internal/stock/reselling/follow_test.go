@@ -6,14 +6,13 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/stock/reconcilerun"
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
 )
 
 func (s *sale) follow(dryRun bool) sales.Adjusted {
 	s.t.Helper()
-	done, err := s.operator().FollowShop(s.t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID()}, DryRun: dryRun})
+	done, err := s.operator().FollowShop(s.t.Context(), sales.Adjustment{Key: s.scope.VersionID(), DryRun: dryRun})
 	s.must(err)
 	return done
 }
@@ -67,7 +66,7 @@ func TestRedisFollowsTheShopsTotal(t *testing.T) {
 func TestAWithdrawalDoesNotLowerTheShopTwice(t *testing.T) {
 	s := newSelling(t, 10)
 	s.sql(`UPDATE shop.stock SET total = 8`)
-	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: -3, Actor: "alice"}})
+	_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{Key: s.scope.VersionID(), Units: -3, Actor: "alice"})
 	s.must(err)
 	s.equal("the shop's total", s.shopTotals(), "7")
 	s.equal("available", s.available(), int64(7))

@@ -19,7 +19,7 @@ import (
 func (s *sale) add(units int64, bucket *int64) {
 	s.t.Helper()
 	_, err := s.operator().Adjustment(s.t.Context(), sales.Adjustment{
-		SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: units, Bucket: bucket, Actor: "alice"},
+		Key: s.scope.VersionID(), Units: units, Bucket: bucket, Actor: "alice",
 	})
 	s.must(err)
 }

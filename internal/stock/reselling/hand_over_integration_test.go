@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -39,7 +38,7 @@ func TestAReturnedOrAddedUnitGoesToTheOrderThatLacksOne(t *testing.T) {
 	})
 	t.Run("added", func(t *testing.T) {
 		s := paidLate(t)
-		_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: s.scope.VersionID(), Units: 3, Actor: "alice"}})
+		_, err := s.operator().Adjustment(t.Context(), sales.Adjustment{Key: s.scope.VersionID(), Units: 3, Actor: "alice"})
 		s.must(err)
 		s.equal("available", s.available(), int64(2))
 		s.equal("ann", s.status(s.scope, "ann"), "ORDER_CREATED")

@@ -189,7 +189,7 @@ func (m *Manager) recordPause(ctx context.Context, scopes []reservation.Scope, p
 
 // readVersion reads the buckets of all SKUs of a version, with their standing pauses.
 func (m *Manager) readVersion(ctx context.Context, activityID string, version int64) ([]stores.LiveBucket, map[reservation.Scope]pgstore.Pauses, error) {
-	registered, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activityID, Version: &version}})
+	registered, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: activityID, Version: &version})
 	if err != nil {
 		return nil, nil, err
 	}

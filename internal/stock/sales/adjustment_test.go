@@ -36,7 +36,7 @@ func (b bench) succeeds(err error) {
 }
 
 func (b bench) request(units int64) sales.Adjustment {
-	return sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: b.spec.ID(), Units: units, ID: transfer.NewID(), Actor: "ann", Reason: "test"}}
+	return sales.Adjustment{Key: b.spec.ID(), Units: units, ID: transfer.NewID(), Actor: "ann", Reason: "test"}
 }
 
 func (b bench) adjustment(units int64) sales.Adjusted {

@@ -111,8 +111,8 @@ func TestEachSaleGetsLongerByTheSameTimeOrNoneDoes(t *testing.T) {
 	b := newCampaign(t, "early", "ended", "late")
 	set := func(times sales.Times, skus ...string) ([]sales.Rescheduled, error) {
 		change, err := b.Reschedule(t.Context(), sales.RescheduleRequest{
-			Choice: sales.Choice{ActivityID: b.spec.ActivityID, SKUs: skus}, Times: times,
-			ActionOptions: sales.ActionOptions[sales.ScheduleChange]{Actor: "olga", Reason: "test"},
+			ActivityID: b.spec.ActivityID, SKUs: skus, Times: times,
+			Actor: "olga", Reason: "test",
 		})
 		return change.Plans, err
 	}

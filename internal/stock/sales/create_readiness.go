@@ -56,7 +56,7 @@ func (m *Manager) unready(ctx context.Context, specs []Spec, replaced int64) (wa
 func (m *Manager) affectedSales(ctx context.Context, specs []Spec) ([]readiness.Sale, error) {
 	var filters []pgstore.ScopeFilter
 	for _, group := range byActivity(specs) {
-		filters = append(filters, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: group[0].ActivityID}, Live: true})
+		filters = append(filters, pgstore.ScopeFilter{ActivityID: group[0].ActivityID, Live: true})
 	}
 
 	scopes, err := m.postgres.Registry.ScopesOfAll(ctx, filters)

@@ -78,7 +78,7 @@ func TestImportOfAToolsVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE")
-	found, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}})
+	found, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,7 +132,7 @@ func TestImportRefusals(t *testing.T) {
 	if err := b.importIt(); err == nil || !strings.Contains(err.Error(), "reserved") || !strings.Contains(err.Error(), "open") {
 		t.Errorf("%v; want everything that is wrong at once", err)
 	}
-	found, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}})
+	found, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID})
 	if err != nil || len(found) != 0 {
 		t.Errorf("%d scopes are registered, %v", len(found), err)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/stock/sales"
-	"github.com/seckill/reconciler/internal/transfer"
 )
 
 func TestAnImportRestoresTheRollsThatPostgresLost(t *testing.T) {
@@ -46,7 +45,7 @@ func TestAnImportRestoresTheRollsThatPostgresLost(t *testing.T) {
 			}
 			b.wantFindings(map[string]int{})
 			id.Version = 9
-			_, err = b.Adjustment(t.Context(), sales.Adjustment{SupplyRequest: transfer.SupplyRequest{Key: id, Units: 1, Actor: "test"}})
+			_, err = b.Adjustment(t.Context(), sales.Adjustment{Key: id, Units: 1, Actor: "test"})
 			b.succeeds(err)
 		})
 	}

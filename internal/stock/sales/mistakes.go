@@ -224,7 +224,7 @@ func (s Spec) warnings(now time.Time) []string {
 // them.
 func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error) {
 	activity := specs[0].ActivityID
-	registered, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: activity}, Live: true})
+	registered, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: activity, Live: true})
 	if err != nil {
 		return nil, err
 	}

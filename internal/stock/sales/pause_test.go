@@ -27,8 +27,8 @@ func (b bench) operate(target lua.State, actor string, skus ...string) sales.Cho
 
 func (b bench) stateRequest(actor string, skus ...string) sales.StateRequest {
 	return sales.StateRequest{
-		Choice:        sales.Choice{ActivityID: b.spec.ActivityID, SKUs: skus},
-		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: actor, Reason: "reason of " + actor},
+		ActivityID: b.spec.ActivityID, SKUs: skus,
+		Actor: actor, Reason: "reason of " + actor,
 	}
 }
 

@@ -174,10 +174,11 @@ func (m *Manager) readActivity(ctx context.Context, id string, numbers ...int64)
 			a.current = max(a.current, r.Scope.Version)
 		}
 		if i == 0 || r.Scope.VersionID() != scopes[i-1].Scope.VersionID() {
-			a.versions = append(a.versions, Offer{Before: buckets[i].Availability(), Version: reservation.Version{
+			a.versions = append(a.versions, Offer{
+				Before:    buckets[i].Availability(),
 				VersionID: r.Scope.VersionID(), Total: r.Total, Buckets: r.Buckets,
 				StartsAt: r.StartsAt, EndsAt: r.EndsAt, RetentionUntil: r.RetentionUntil,
-			}})
+			})
 		} else if last := &a.versions[len(a.versions)-1]; last.Before == stores.Closed || buckets[i].Availability() == stores.OnSale {
 			last.Before = buckets[i].Availability()
 		}

@@ -36,7 +36,7 @@ func (b bench) list(version int64, skus, starts, ends string) (specs []sales.Spe
 }
 
 func asking(specs []sales.Spec) sales.CreateRequest {
-	return sales.CreateRequest{Specs: specs, ActionOptions: sales.ActionOptions[sales.Creation]{Actor: "ann"}}
+	return sales.CreateRequest{Specs: specs, Actor: "ann"}
 }
 
 // tomorrow creates version 1 of a new activity.
@@ -53,7 +53,7 @@ func (b bench) tomorrow(skus string) bench {
 func (b bench) buckets() []pgstore.RegisteredScope {
 	b.t.Helper()
 
-	all, err := b.Postgres.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}})
+	all, err := b.Postgres.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID})
 	b.succeeds(err)
 
 	return all
@@ -103,8 +103,8 @@ func (b bench) wantRefused(err error, parts ...string) {
 
 func (b bench) ofSKUs(skus ...string) sales.StateRequest {
 	return sales.StateRequest{
-		Choice:        sales.Choice{ActivityID: b.spec.ActivityID, SKUs: skus},
-		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: "bob", Reason: "wrong price"},
+		ActivityID: b.spec.ActivityID, SKUs: skus,
+		Actor: "bob", Reason: "wrong price",
 	}
 }
 
@@ -135,7 +135,7 @@ func TestACreationIsAppliedAlreadySoOrRefused(t *testing.T) {
 	b := newBench(t)
 	ctx := t.Context()
 	later := func(b bench) {
-		_, err := b.Reschedule(ctx, sales.RescheduleRequest{Choice: sales.Choice{ActivityID: b.spec.ActivityID}, Times: sales.Times{LongerBy: time.Hour}})
+		_, err := b.Reschedule(ctx, sales.RescheduleRequest{ActivityID: b.spec.ActivityID, Times: sales.Times{LongerBy: time.Hour}})
 		b.succeeds(err)
 	}
 	forget := func(b bench) { saletest.Exec(t, b.owner, `UPDATE seckill.scope_allocation SET typed_times = NULL`) }

@@ -66,7 +66,7 @@ func (m *Manager) alternatives(ctx context.Context, versions [][]pgstore.Registe
 		}
 		pauses = append(pauses, "`reconciler scope pause "+texts.VersionFlags(b.Scope.VersionID())+"`")
 	}
-	all, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: first.ActivityID, Version: &first.Version}, Live: true})
+	all, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: first.ActivityID, Version: &first.Version, Live: true})
 	named := setOf(r.TimesOf)
 	othersSell := slices.ContainsFunc(all, func(b pgstore.RegisteredScope) bool {
 		return !named[b.Scope.SKUID] && b.State != reservation.ScopeClosed && b.EndsAt.After(time.Now())

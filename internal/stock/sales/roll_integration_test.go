@@ -182,7 +182,7 @@ func TestRollBelievesNoCounterAlone(t *testing.T) {
 	if _, err := b.Roll(t.Context(), sales.Roll{ActivityID: b.spec.ActivityID}, "test", ""); !errors.Is(err, sales.ErrInconsistent) {
 		t.Errorf("with a counter of 3 and 5 orders: %v", err)
 	}
-	if found, _ := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}}); len(found) != 4 {
+	if found, _ := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID}); len(found) != 4 {
 		t.Errorf("%d scopes are registered, want those of the old version alone", len(found))
 	}
 	b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE") // the sale survives
@@ -235,7 +235,7 @@ func TestOneSuccessor(t *testing.T) {
 		VersionID: b.spec.ID(), To: 9,
 		Registration: func(left int64) (reservation.Version, []reservation.Bucket) {
 			return reservation.Version{
-				VersionID: reservation.VersionID{ActivityID: b.spec.ActivityID, SKUID: b.spec.SKUID, Version: 9}, Total: left, Buckets: 1,
+				ActivityID: b.spec.ActivityID, SKUID: b.spec.SKUID, Version: 9, Total: left, Buckets: 1,
 				StartsAt: b.spec.StartsAt, EndsAt: b.spec.EndsAt, RetentionUntil: b.spec.EndsAt.Add(time.Hour),
 			}, []reservation.Bucket{{Initial: left}}
 		},
@@ -246,7 +246,7 @@ func TestOneSuccessor(t *testing.T) {
 	if _, err := b.Postgres.Registry.RegisterSuccessors(t.Context(), []pgstore.RollStep{late}, "late", ""); !errors.Is(err, pgstore.ErrRolledMeanwhile) {
 		t.Errorf("registered: %v, want ErrRolledMeanwhile", err)
 	}
-	found, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID, Version: new(int64(9))}})
+	found, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID, Version: new(int64(9))})
 	if err != nil || len(found) != 0 {
 		t.Errorf("version 9: %v, %v", found, err)
 	}
@@ -337,7 +337,7 @@ func TestRollLeavesOutWhatWasStopped(t *testing.T) {
 	if all := strings.Join(notes, "\n"); !strings.Contains(all, "version 7 is closed") || !strings.Contains(all, "version 7 has ended") {
 		t.Errorf("notes: %s", all)
 	}
-	next, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID, Version: new(int64(8))}})
+	next, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID, Version: new(int64(8))})
 	if err != nil || !next[0].StartsAt.Equal(b.spec.StartsAt) {
 		t.Errorf("the new version starts at %s, want as before at %s", next[0].StartsAt, b.spec.StartsAt)
 	}
@@ -446,7 +446,7 @@ func TestCreateAll(t *testing.T) {
 	if err := b.CreateAll(t.Context(), []sales.Spec{b.spec, wrong}, "test", nil); err == nil {
 		t.Error("a wrong description among them was accepted")
 	}
-	if found, _ := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}}); len(found) != 0 {
+	if found, _ := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID}); len(found) != 0 {
 		t.Errorf("%d scopes were registered beside a wrong description", len(found))
 	}
 	if err := b.CreateAll(t.Context(), []sales.Spec{b.spec, b.spec}, "test", nil); err == nil {

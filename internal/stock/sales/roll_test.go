@@ -72,7 +72,7 @@ func (b bench) reserve(spec sales.Spec, user string) lua.ReserveReply {
 
 func (b bench) wantAllStates(version int64, want string) {
 	b.t.Helper()
-	found, err := b.Postgres.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID, Version: &version}})
+	found, err := b.Postgres.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID, Version: &version})
 	if err != nil {
 		b.t.Fatal(err)
 	}

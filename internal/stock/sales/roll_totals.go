@@ -70,7 +70,7 @@ func (p rowPair) describe(r Roll, sku *RolledSKU, reference bool) {
 
 // totals divides the old row as it was at the roll, since the shop may have lowered it by now.
 func (p rowPair) totals(orders int64) ledger.Totals {
-	closed := ledger.Version{Quota: p.old.Quota + p.next.Quota, Orders: ledger.Orders{Active: orders}}
+	closed := ledger.Version{Quota: p.old.Quota + p.next.Quota, Active: orders}
 	if p.old.HasCounterAtRoll {
 		closed.Row = &ledger.Row{Total: p.old.AtRoll.Total, Sold: p.old.Row.Sold}
 	}

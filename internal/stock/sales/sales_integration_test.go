@@ -256,7 +256,7 @@ func TestImport(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.wantStates("ACTIVE", "ACTIVE", "ACTIVE", "ACTIVE")
-	found, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: spec.ActivityID}})
+	found, err := b.Postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: spec.ActivityID})
 	if err != nil {
 		t.Fatal(err)
 	}

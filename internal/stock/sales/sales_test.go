@@ -70,7 +70,7 @@ func (b bench) states() (inRedis []lua.State, registered []string) {
 		}
 		inRedis = append(inRedis, s.State)
 	}
-	found, err := b.Postgres.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: b.spec.ActivityID}})
+	found, err := b.Postgres.Registry.Scopes(b.t.Context(), pgstore.ScopeFilter{ActivityID: b.spec.ActivityID})
 	if err != nil {
 		b.t.Fatal(err)
 	}

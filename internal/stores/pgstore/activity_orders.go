@@ -92,8 +92,8 @@ type orderClaim struct {
 
 func (o *joinedOrder) with(c orderClaim) TimedOrder {
 	timed := TimedOrder{
-		OrderStamps: OrderStamps{ClaimedAt: finite(c.claimedAt), Backfilled: c.backfilled},
-		SKUID:       o.skuID.Value(), Version: o.version, Active: o.active, Cancelled: o.cancelled, Paid: o.paid && !o.unpaid,
+		ClaimedAt: finite(c.claimedAt), Backfilled: c.backfilled,
+		SKUID: o.skuID.Value(), Version: o.version, Active: o.active, Cancelled: o.cancelled, Paid: o.paid && !o.unpaid,
 	}
 	if o.version < 0 {
 		timed.Version = c.version

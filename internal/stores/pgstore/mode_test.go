@@ -98,7 +98,7 @@ var heldBack = map[string]func(context.Context, *pgstore.Store, reservation.Scop
 		return s.BookWithdrawal(ctx, transfer.Transfer{ID: "w1", Key: scope.VersionID()}, 1)
 	},
 	"CommitCorrection": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
-		return s.CommitCorrection(ctx, pgstore.StockCorrection{SupplyRequest: transfer.SupplyRequest{Key: scope.VersionID()}})
+		return s.CommitCorrection(ctx, pgstore.StockCorrection{Key: scope.VersionID()})
 	},
 	"NoteLatePayments": func(ctx context.Context, s *pgstore.Store, scope reservation.Scope) error {
 		return s.NoteLatePayments(ctx, []reservation.Ref{{Scope: scope, ID: "r1"}}, "test")
@@ -265,7 +265,7 @@ func TestOrdersWithoutReservation(t *testing.T) {
 	super := connect(t, db.url)
 	now := time.Now()
 	v := reservation.Version{
-		VersionID: reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: 1}, Total: 10, Buckets: 1,
+		ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: 1, Total: 10, Buckets: 1,
 		StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(2 * time.Hour),
 	}
 	if err := db.store.Registry.RegisterVersion(t.Context(), v, []reservation.Bucket{{Initial: 10}}, "ann"); err != nil {

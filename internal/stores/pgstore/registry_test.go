@@ -42,7 +42,7 @@ func TestScopes(t *testing.T) {
 	db := newDatabase(t)
 	ctx, now := t.Context(), time.Now().UTC().Truncate(time.Millisecond)
 	version := reservation.Version{
-		VersionID: reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version}, Total: 11, Buckets: 2,
+		ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version, Total: 11, Buckets: 2,
 		StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(8 * 24 * time.Hour),
 	}
 	buckets := []reservation.Bucket{{ID: 0, Initial: 6}, {ID: 1, Initial: 5, Confirmed: true}}
@@ -140,9 +140,9 @@ func TestScopes(t *testing.T) {
 		want   int
 	}{
 		"all":      {pgstore.ScopeFilter{}, 2},
-		"activity": {pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: first.ActivityID}}, 2},
-		"another":  {pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: first.ActivityID, SKUID: "none"}}, 0},
-		"bucket":   {pgstore.ScopeFilter{Selection: reservation.Selection{Version: &first.Version, Bucket: &first.Bucket}}, 1},
+		"activity": {pgstore.ScopeFilter{ActivityID: first.ActivityID}, 2},
+		"another":  {pgstore.ScopeFilter{ActivityID: first.ActivityID, SKUID: "none"}, 0},
+		"bucket":   {pgstore.ScopeFilter{Version: &first.Version, Bucket: &first.Bucket}, 1},
 		"state":    {pgstore.ScopeFilter{States: []string{reservation.ScopeClosed, reservation.ScopePaused}}, 1},
 		"live":     {pgstore.ScopeFilter{Live: true}, 1},
 	} {

@@ -20,7 +20,7 @@ func TestSamples(t *testing.T) {
 	db := newDatabase(t)
 	now := time.Now()
 	err := db.store.Registry.RegisterVersion(t.Context(), reservation.Version{
-		VersionID: reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version}, Total: 10, Buckets: 1,
+		ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: db.scope.Version, Total: 10, Buckets: 1,
 		StartsAt: now, EndsAt: now.Add(time.Hour), RetentionUntil: now.Add(2 * time.Hour),
 	}, []reservation.Bucket{{Initial: 10, Confirmed: true}}, "test")
 	if err != nil {

@@ -52,7 +52,7 @@ func (s SaleReports) StockOfSKUs(ctx context.Context, activityID string, skuIDs 
 	err = pgx.BeginTxFunc(ctx, s.pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, func(tx pgx.Tx) error {
 		run := func(ctx context.Context, batch *pgx.Batch) error { return tx.SendBatch(ctx, batch).Close() }
 		filter := func(skuID string) ScopeFilter {
-			return ScopeFilter{Selection: reservation.Selection{ActivityID: activityID, SKUID: skuID}}
+			return ScopeFilter{ActivityID: activityID, SKUID: skuID}
 		}
 		scopes, err := forEach(ctx, run, skuIDs, filter(skuIDs[0]).sql(), func(skuID string) []any { return filter(skuID).args() }, scanScope)
 		if err != nil {

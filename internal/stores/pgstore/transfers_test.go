@@ -23,7 +23,7 @@ func sellingIn(t *testing.T, db database, version, buckets int64, until time.Dur
 	t.Helper()
 	now := time.Now().UTC().Truncate(time.Millisecond)
 	v := reservation.Version{
-		VersionID: reservation.VersionID{ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: version}, Total: 10 * buckets, Buckets: buckets,
+		ActivityID: db.scope.ActivityID, SKUID: db.scope.SKUID, Version: version, Total: 10 * buckets, Buckets: buckets,
 		StartsAt: now.Add(-2 * time.Hour), EndsAt: now.Add(-time.Hour), RetentionUntil: now.Add(until),
 	}
 	var all []reservation.Bucket

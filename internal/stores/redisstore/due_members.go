@@ -61,7 +61,7 @@ func (s *Store) NamedPages(ctx context.Context, refs []reservation.Ref) (replies
 	for _, ref := range refs {
 		if _, has := pageOf[ref.Scope]; !has {
 			pageOf[ref.Scope] = len(replies)
-			replies = append(replies, worker.PageReply{Page: reservation.Page{Scope: ref.Scope, Index: reservation.ReservationExpiry}})
+			replies = append(replies, worker.PageReply{Scope: ref.Scope, Index: reservation.ReservationExpiry})
 		}
 
 		page := &replies[pageOf[ref.Scope]]

@@ -77,7 +77,7 @@ func (s *Store) Due(ctx context.Context, index reservation.Index, occupied map[r
 	var times []worker.PageReply
 	for scope, err := range due {
 		if err == nil {
-			times = append(times, worker.PageReply{Page: reservation.Page{Scope: scope}})
+			times = append(times, worker.PageReply{Scope: scope})
 		}
 	}
 	s.readTimes(ctx, times)

@@ -26,7 +26,7 @@ func TestARestoredReservationExpires15MinutesAfterItsOrder(t *testing.T) {
 		want    string
 	}{"dated": {time.UnixMilli(1000), "901000"}, "undated": {time.Time{}, "907000"}} {
 		reply := redisstore.Mender{Mendable: fixedClock{store}}.RestoreOrders(t.Context(), []reservation.RestoreRequest{{
-			Ref:   reservation.Ref{Scope: scope, ID: id},
+			Scope: scope, ID: id,
 			Order: reservation.Order{OrderID: id, RequestID: id, UserID: id, Active: true, CreatedAt: c.created},
 		}})[0]
 		if got := clients.Reading.HGet(t.Context(), reservation.DefaultKeyspace.Reservation(scope, id), "expires_at_ms").Val(); !reply.Done || got != c.want {

@@ -170,7 +170,7 @@ func (s *Store) readTimes(ctx context.Context, replies []worker.PageReply) {
 
 // Now is the time of the scope's own node, in milliseconds since 1970.
 func (s *Store) Now(ctx context.Context, scope reservation.Scope) (int64, error) {
-	reply := []worker.PageReply{{Page: reservation.Page{Scope: scope}}}
+	reply := []worker.PageReply{{Scope: scope}}
 	s.readTimes(ctx, reply)
 	return reply[0].NowMS, reply[0].Err
 }

@@ -62,7 +62,7 @@ func (e *Evidence) Group(ctx context.Context) workers.Group { return e.readGroup
 func (e *Evidence) readGroup(ctx context.Context, foreign func(remoting.Record) bool) *groupReading {
 	r := &groupReading{
 		e: e, cfg: e.cfg, foreign: foreign, unpassed: map[queueKey]remoting.QueueRange{},
-		Group: workers.Group{Name: e.cfg.ConsumerGroup, Topic: e.cfg.Topic, Opaque: e.knownAsOpaque(ctx)},
+		Name: e.cfg.ConsumerGroup, Topic: e.cfg.Topic, Opaque: e.knownAsOpaque(ctx),
 	}
 	r.Awaits = r.awaits
 	r.ReadAt = time.Now()

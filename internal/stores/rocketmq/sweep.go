@@ -145,7 +145,7 @@ type queueWindow struct {
 // interest. In the other topics they start at the first undelivered record.
 func (b *brokerPass) window(ctx context.Context, q queueReader, key queueKey, run *sweepRun) (queueWindow, error) {
 	kept := b.ranges[key.topic][key.queue]
-	w := queueWindow{window: window{min: kept.Min, max: kept.Max}}
+	w := queueWindow{min: kept.Min, max: kept.Max}
 	if passed, ok := b.passed(key); ok {
 		w.start, w.keepFrom = passed, passed
 		w.mayLackOlder = w.start < w.min

@@ -316,7 +316,7 @@ func (c *Checker) messagesOf(ctx context.Context, v reservation.VersionID) ([]pa
 
 // NewestVersions returns the live versions that fit and have begun to sell, the one that began last first.
 func NewestVersions(ctx context.Context, registry *pgstore.Store, most int, fits func(reservation.VersionID) bool) ([]reservation.VersionID, error) {
-	scopes, err := registry.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true, Selection: reservation.Selection{Bucket: new(int64)}})
+	scopes, err := registry.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true, Bucket: new(int64)})
 	if err != nil {
 		return nil, err
 	}

@@ -65,7 +65,7 @@ func (c *httpCrowd) run(buyers int) (visits []*visit) {
 func newVisit(sku string, user int, due time.Time) *visit {
 	id := strconv.Itoa(user)
 
-	return &visit{Click: answercheck.Click{ActivityID: plainshop.Activity, SKUID: sku, UserID: id, RequestID: sku + "-" + id}, due: due}
+	return &visit{ActivityID: plainshop.Activity, SKUID: sku, UserID: id, RequestID: sku + "-" + id, due: due}
 }
 
 // buy plays a buyer who clicks only once.
@@ -132,7 +132,7 @@ func (c *httpCrowd) ask(v *visit, call answercheck.Call) apps.ServiceReply {
 	reply, err := instance.call(path, body+"}", appTimeout)
 	if err != nil {
 		v.noReplies++
-		reply = apps.ServiceReply{Reply: client.Reply{Code: answercheck.Busy}}
+		reply = apps.ServiceReply{Code: answercheck.Busy}
 	}
 
 	if errors.Is(err, syscall.ECONNREFUSED) {

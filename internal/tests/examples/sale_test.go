@@ -61,8 +61,8 @@ func openShop(t *testing.T, stack *devstack.Stack, redisAddrs []string) *sale {
 	login := must(pgx.ParseConfig(consumerURL))
 	topic, group := stacktest.Topic(t, stack, 2)
 	s := &sale{
-		Sale: client.Sale{ActivityID: stacktest.Scope(t).ActivityID, SKUID: sku, Version: 1, Secret: []byte(secret)},
-		t:    t, stack: stack, topic: topic, gateway: must(stack.FreeAddr()),
+		ActivityID: stacktest.Scope(t).ActivityID, SKUID: sku, Version: 1, Secret: []byte(secret),
+		t: t, stack: stack, topic: topic, gateway: must(stack.FreeAddr()),
 		redis: stacktest.RedisTarget{Addrs: redisAddrs, Cluster: len(redisAddrs) > 1}.Client(t),
 		db:    saletest.Pool(t, database),
 	}

@@ -189,7 +189,7 @@ func (s *shop) effectOn(sale reservation.VersionID, result error) effect {
 	ctx := s.t.Context()
 	s.unreachable.Store(nil)
 
-	buckets, err := s.services.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: sale.ActivityID}})
+	buckets, err := s.services.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: sale.ActivityID})
 	s.must(err)
 
 	var inRedis, registered []string

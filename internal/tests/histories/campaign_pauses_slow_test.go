@@ -59,8 +59,8 @@ func (c *campaign) resumeAll(s step) {
 
 func (c *campaign) switchTo(target lua.State, s step) {
 	request := sales.StateRequest{
-		Choice:        sales.Choice{ActivityID: s.option("activity"), SKUs: strings.Fields(s.option("sku"))},
-		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: operatorName, Reason: reason},
+		ActivityID: s.option("activity"), SKUs: strings.Fields(s.option("sku")),
+		Actor: operatorName, Reason: reason,
 	}
 
 	c.command(s, func(ctx context.Context, m *sales.Manager) error {

@@ -235,7 +235,7 @@ func (c *census) availableBeside(b bucket) (units int64) {
 
 // availableIn counts the available units of a version.
 func (c *census) availableIn(version int64) int64 {
-	return c.availableBeside(bucket{Scope: reservation.Scope{Version: version, Bucket: -1}})
+	return c.availableBeside(bucket{Version: version, Bucket: -1})
 }
 
 // restoredAfterRelease lists the released reservations that lost both fence and record, and were then restored for a late

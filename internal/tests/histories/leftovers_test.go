@@ -11,7 +11,6 @@ import (
 	"github.com/seckill/reconciler/internal/report/inspect"
 	"github.com/seckill/reconciler/internal/stock/sales"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
-	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -100,8 +99,8 @@ func (w *world) offerLeftover(ctx context.Context, d *daemon.Daemon, advice stri
 	goods := w.goods()
 	w.changeTotals(to.SKUID, changes, +1)
 	done, err := manager(d).Adjustment(ctx, sales.Adjustment{
-		SupplyRequest: transfer.SupplyRequest{Key: to, Units: units, Actor: operatorName, Reason: command[6]},
-		TotalRaised:   command[4] != "",
+		Key: to, Units: units, Actor: operatorName, Reason: command[6],
+		TotalRaised: command[4] != "",
 	})
 	if done.Units == 0 || done.Repeated {
 		w.changeTotals(to.SKUID, changes, -1)

@@ -68,7 +68,7 @@ func liveThrough(t *testing.T, redisAddr string, h history, until string) (d *si
 	morning := time.Now().Add(24 * time.Hour).Truncate(24 * time.Hour).Add(9 * time.Hour) // Redis lets keys expire by the real clock
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(morning))
-		d = &simulation{world: site.world(t, simulationSettings(phone.url)), outputs: outputs{phone: phone}, began: time.Now(), until: until}
+		d = &simulation{world: site.world(t, simulationSettings(phone.url)), phone: phone, began: time.Now(), until: until}
 		d.acceptedDifference = map[int64]int64{}
 		d.intercept = d.connect
 		d.shareClock()

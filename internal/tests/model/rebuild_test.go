@@ -89,7 +89,7 @@ type lostSale struct {
 func (m rebuildRules) start() lostSale {
 	w := lostSale{losses: m.losses}
 	for i, units := range rebuildStock {
-		w.buckets[i] = lostBucket{node: node{available: units}, selling: true}
+		w.buckets[i] = lostBucket{available: units, selling: true}
 	}
 	return w
 }
@@ -246,7 +246,7 @@ func (m rebuildRules) write(w *lostSale, side int) {
 	switch w.step {
 	case createKeys:
 		if b.lost {
-			*b = lostBucket{node: node{available: rebuildStock[side]}}
+			*b = lostBucket{available: rebuildStock[side]}
 		}
 		b.selling = m.createsActive && !w.pausedByOperator
 	case replayIn, replayOut:

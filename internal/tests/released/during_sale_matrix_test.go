@@ -58,7 +58,7 @@ func TestMatrixUpgradeDuringASale(t *testing.T) {
 	s.Consumers[0].Stop()
 	s.arrive(units - len(s.loops))
 	s.finish()
-	soldOut := answercheck.Reason{Code: answercheck.SoldOut, Period: answercheck.Period{From: time.Now()}}
+	soldOut := answercheck.Reason{Code: answercheck.SoldOut, From: time.Now()}
 	s.arrive(wave)
 	s.finish()
 

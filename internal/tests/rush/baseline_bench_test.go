@@ -53,7 +53,7 @@ func (b *baseline) Reserve(ctx context.Context, r client.Request) (client.Result
 		return client.Result{}, err
 	}
 	return client.Result{
-		ReserveReply: lua.ReserveReply{Code: lua.ReserveCode(reply[0].(int64)), ReservationID: reply[1].(string), Replay: reply[4] == int64(1)},
-		Reservation:  reservation.Reservation{ID: id, MessageID: message, ActivityID: r.ActivityID, SKUID: r.SKUID, Version: scope.Version},
+		Code: lua.ReserveCode(reply[0].(int64)), ReservationID: reply[1].(string), Replay: reply[4] == int64(1),
+		Reservation: reservation.Reservation{ID: id, MessageID: message, ActivityID: r.ActivityID, SKUID: r.SKUID, Version: scope.Version},
 	}, nil
 }

@@ -66,7 +66,7 @@ func TestPastSalesAreNotRead(t *testing.T) {
 	s.addPast(skus, versions)
 	s.create(live, versions+1)
 	ctx, store := t.Context(), s.onlySession()
-	activity := pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.activity}, RetainedAfter: time.Now()}
+	activity := pgstore.ScopeFilter{ActivityID: s.activity, RetainedAfter: time.Now()}
 	var onSale []reservation.VersionID
 	for sku := range live {
 		onSale = append(onSale, reservation.VersionID{ActivityID: s.activity, SKUID: fmt.Sprint("s", sku), Version: versions + 1})

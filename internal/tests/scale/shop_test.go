@@ -102,7 +102,7 @@ func (s *shop) create(n int, version int64) (scopes []reservation.Scope) {
 	}
 	s.skus += n
 	_, err := s.services().Sales.Create(s.t.Context(), sales.CreateRequest{
-		Specs: specs, FromList: true, Force: true, ActionOptions: sales.ActionOptions[sales.Creation]{Actor: "test"},
+		Specs: specs, FromList: true, Force: true, Actor: "test",
 	})
 	s.must(err)
 	return scopes

@@ -16,7 +16,6 @@ import (
 	"github.com/seckill/reconciler/internal/report/timeline"
 	"github.com/seckill/reconciler/internal/stores/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
-	"github.com/seckill/reconciler/reservation"
 )
 
 // The activity has sold out, was rebuilt, and has had some returns and a release for every tenth order. Other activities have a longer trail.
@@ -38,7 +37,7 @@ func TestATimelineReadsEachRecordOnce(t *testing.T) {
 		SELECT 'reconciler', 'return', tag, jsonb_build_object('reservations', ARRAY[id])`+each, 1)
 	s.exec(`ANALYZE`)
 	store := s.onlySession()
-	scopes, err := store.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.activity}})
+	scopes, err := store.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: s.activity})
 	s.must(err)
 
 	var got timeline.Activity
@@ -108,7 +107,7 @@ func TestTheLinesOfAnOrderAreTakenTogether(t *testing.T) {
 		SELECT 'r' || n, CASE n % 7 WHEN 0 THEN 'FENCED' ELSE 'ORDER' END, CASE WHEN n > 500 THEN 'other' WHEN n % 3 > 0 THEN $1 END,
 		       nullif(n % 4, 0), CASE n % 5 WHEN 0 THEN 'existing_order' END, now() + (random() - 0.2) * interval '1 hour'
 		FROM generate_series(50, 3000) AS n`, s.activity)
-	scopes, err := s.postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{Selection: reservation.Selection{ActivityID: s.activity}})
+	scopes, err := s.postgres.Registry.Scopes(t.Context(), pgstore.ScopeFilter{ActivityID: s.activity})
 	s.must(err)
 	got, want := map[pgstore.TimedOrder]int{}, map[pgstore.TimedOrder]int{}
 	s.must(errOf(s.postgres.EachOrderOfActivity(t.Context(), scopes, func(o pgstore.TimedOrder) { got[o]++ })))
