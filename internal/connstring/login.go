@@ -1,8 +1,10 @@
 package connstring
 
 import (
+	"cmp"
 	"net"
 	"net/url"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -20,8 +22,29 @@ func WithSetting(text, name, value string) string {
 	return withParameter(text, name+"='"+strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(value)+"'")
 }
 
-// serverParameter finds the parameters that say how the server is verified, in either form of a string.
-var serverParameter = regexp.MustCompile(`(?:^|[?&\s])(sslmode|sslrootcert)\s*=\s*'?([^&'\s]+)`)
+// tlsParameter finds the parameters of TLS, in either form of a string.
+var tlsParameter = regexp.MustCompile(`(?:^|[?&\s])(ssl\w+)\s*=\s*('[^']*'|[^&'\s]+)`)
+
+// tlsParameters returns them by name, because pgx does not keep them.
+func tlsParameters(text string) map[string]string {
+	parameters := map[string]string{}
+
+	for _, found := range tlsParameter.FindAllStringSubmatch(text, -1) {
+		value := strings.Trim(found[2], "'")
+		if unescaped, err := url.PathUnescape(value); err == nil {
+			value = unescaped
+		}
+
+		parameters[found[1]] = value
+	}
+
+	return parameters
+}
+
+// ClientCertificate is the file of the login's certificate. It need not exist.
+func ClientCertificate(text string) string {
+	return cmp.Or(tlsParameters(text)["sslcert"], os.Getenv("PGSSLCERT"), os.ExpandEnv("$HOME/.postgresql/postgresql.crt"))
+}
 
 // AsLogin is a URL of the same servers and database for another login. It keeps nothing of the first one's.
 func AsLogin(text, login, password string) (string, error) {
@@ -45,12 +68,10 @@ func AsLogin(text, login, password string) (string, error) {
 		}
 		u.Host = strings.Join(slices.Compact(hosts), ",")
 	}
-	for _, found := range serverParameter.FindAllStringSubmatch(text, -1) {
-		value, err := url.PathUnescape(found[2])
-		if err != nil {
-			value = found[2]
+	for name, value := range tlsParameters(text) {
+		if name == "sslmode" || name == "sslrootcert" { // they say how the server is verified
+			query.Set(name, value)
 		}
-		query.Set(found[1], value)
 	}
 	u.RawQuery = strings.ReplaceAll(query.Encode(), "+", "%20")
 	return u.String(), nil

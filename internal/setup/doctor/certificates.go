@@ -54,8 +54,8 @@ func examineCertificates(ctx context.Context, c config.Config, nodes []servicehe
 	}
 	service(AreaRocketMQ, c.RocketMQ.TLS, rocketMQ)
 	judge(AreaPostgres, "", postgres.Certificates)
-	if login, err := connstring.Conn(c.Postgres.URL); err == nil && login.TLSConfig != nil && len(login.TLSConfig.Certificates) > 0 {
-		judge(AreaPostgres, "sslcert", []*x509.Certificate{login.TLSConfig.Certificates[0].Leaf})
+	if login, err := connstring.Conn(c.Postgres.URL); err == nil && login.TLSConfig != nil {
+		judge(AreaPostgres, "sslcert", readCertificates(connstring.ClientCertificate(c.Postgres.URL)))
 	}
 	judge(AreaDaemon, "admin.tls_cert_file", readCertificates(c.Admin.TLSCertFile))
 	asking.Wait()

@@ -334,8 +334,12 @@ func TestCertificatesThatEndSoon(t *testing.T) {
 	addr := server.Listener.Addr().String()
 	c.Admin.TLSCertFile, c.Redis.TLS = certFile, config.TLS{Enabled: true, CAFile: certFile}
 	want := map[string]string{"admin.tls_cert_file|certificate": "warning", "redis.tls.ca_file|certificate": "warning", addr + "|certificate": "warning"}
-	if diff := cmp.Diff(want, states(examineCertificates(t.Context(), c, []servicehealth.RedisNode{{Addr: addr}}, servicehealth.Postgres{}, nil))); diff != "" {
-		t.Errorf("-want +got:\n%s", diff)
+	want["sslcert|certificate"] = "warning"
+	for _, form := range []string{"postgres://db/shop?sslcert=%s&sslkey=%s", "host=db sslcert = '%s' sslkey=%s"} {
+		c.Postgres.URL = fmt.Sprintf(form, certFile, keyFile)
+		if diff := cmp.Diff(want, states(examineCertificates(t.Context(), c, []servicehealth.RedisNode{{Addr: addr}}, servicehealth.Postgres{}, nil))); diff != "" {
+			t.Errorf("%s: -want +got:\n%s", form, diff)
+		}
 	}
 	for days, want := range map[int]State{-15: OK, -12: Warning, 2: Broken} {
 		if got := Certificates("", "", readCertificates(certFile), time.Now().AddDate(0, 0, days)); got[0].State != want {

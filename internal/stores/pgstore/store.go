@@ -143,7 +143,13 @@ func renewLogin(next *pgx.ConnConfig, url string) error {
 	if err != nil {
 		return fmt.Errorf("%w: read the PostgreSQL URL and its files again: %w", ErrUnavailable, err)
 	}
-	next.User, next.Password, next.TLSConfig, next.Fallbacks = current.User, current.Password, current.TLSConfig, current.Fallbacks
+
+	// The client certificate is in a private field, so the whole configuration is taken, except what Open has set.
+	current.ConnectTimeout = next.ConnectTimeout
+	current.DialFunc = next.DialFunc
+	current.RuntimeParams = next.RuntimeParams
+	next.Config = current.Config
+
 	return nil
 }
 
