@@ -1,6 +1,7 @@
 package deployment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -24,7 +25,8 @@ var errShards = errors.New("CLUSTER SHARDS is not used")
 func (slotOwnersOnly) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
 		if _, shards := cmd.(*redis.ClusterShardsCmd); shards {
-			return errShards
+			// If the fallback fails too, go-redis reports only this error, so it must have the real cause.
+			return cmp.Or(next(ctx, redis.NewClusterSlotsCmd(ctx, "cluster", "slots")), errShards)
 		}
 
 		return next(ctx, cmd)
