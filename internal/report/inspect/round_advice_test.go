@@ -144,7 +144,10 @@ func TestTheAdviceMovesOnlyTheRestockedUnitsOfUnusualRows(t *testing.T) {
 		"restocked before the roll":             {rolled(round(20, 15, ledger.Row{Total: 90, Sold: 15}), ledger.Row{Total: 90, Sold: 15}), 75, 75},
 		"no roll, and a write-off":              {replaced(ledger.Row{Total: 100, Sold: 15}), 68, 73},
 		"no roll, and the total is lowered":     {replaced(ledger.Row{Total: 20, Sold: 15}), 80, 85},
-		"no roll, and it is lowered in part":    {replaced(ledger.Row{Total: 70, Sold: 15}), 80, 85},
+		"no roll, and most of it is lowered":    {replaced(ledger.Row{Total: 30, Sold: 15}), 80, 85},
+		"no roll, and a write-off in that row":  {replaced(ledger.Row{Total: 70, Sold: 15}), 75, 75},
+		"never lowered, moved, and paid late":   {rolled(round(20, 17, ledger.Row{Total: 95, Sold: 17}), ledger.Row{Total: 100, Sold: 20}), 75, 75},
+		"never lowered, and 8 are written off":  {rolled(round(20, 15, ledger.Row{Total: 92, Sold: 15}), ledger.Row{Total: 100, Sold: 20}), 75, 75},
 	} {
 		rounds := ledger.Rounds{c.old, {Number: 2, Quota: 80, Row: &ledger.Row{Total: c.total}}}
 

@@ -199,8 +199,10 @@ func (r Round) Deducted() int64 {
 //
 //	total       spare
 //	up to 20     0
-//	up to 106   10: the surplus that the roll has left it
-//	above       90: at most the restocks have left it, so it still repeats the next round's goods
+//	below 70    10: the surplus that the roll has left it
+//	from 70     90: it is nearer to 110 than to 30, so it still repeats the next round's goods
+//
+// So does a total that has fallen by no more than the restocks.
 func (r Round) spare() int64 {
 	before := r.AtRoll.Total
 	after := before - upTo(r.Passed, r.AtRoll.Unsold())
@@ -217,7 +219,7 @@ func (r Round) spare() int64 {
 	switch {
 	case r.Row.Total <= deducted:
 		return 0
-	case r.Row.Total > after && before-r.Row.Total <= restocked:
+	case r.Row.Total > after && before-r.Row.Total <= max(restocked, (before-after)/2):
 		return before - min(deducted, after)
 	default:
 		return max(after-deducted, 0)
