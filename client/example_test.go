@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log"
 	"net/http"
 	"time"
 
@@ -53,14 +54,20 @@ func ExampleGateway() { //nolint:testableexamples // a server; examples/gateway 
 		result, err := gateway.Reserve(r.Context(), request)
 		if err != nil {
 			w.WriteHeader(http.StatusServiceUnavailable)
-			_ = json.NewEncoder(w).Encode(client.ResponseTo(err, request.RequestID))
+			reply(w, client.ResponseTo(err, request.RequestID))
 			return
 		}
 		if result.Unsent() {
 			deliver(r.Context(), gateway, send, result)
 		}
-		_ = json.NewEncoder(w).Encode(map[string]any{"code": result.State(), "final": !result.Local}) // QUEUED, SOLD_OUT, …
+		reply(w, map[string]any{"code": result.State(), "final": !result.Local}) // QUEUED, SOLD_OUT, …
 	})
+}
+
+func reply(w http.ResponseWriter, body any) {
+	if err := json.NewEncoder(w).Encode(body); err != nil {
+		log.Print(err)
+	}
 }
 
 // deliver never fails the request, because the daemon sends any message that was not sent or marked.

@@ -138,7 +138,7 @@ func (n *node) send(ctx context.Context, to route, calls []outcome) (commands []
 }
 
 // command is a script call that go-redis never retries (see generalProcessPipelineFrom and processWithRetry in
-// 9.23). Once it is written to a connection, its outcome may be unknown.
+// 9.24). Once it is written to a connection, its outcome may be unknown.
 //
 // The library calls Args only to write the command. Hooks, such as those for tracing, call it earlier. That merely
 // overstates what is unknown, but it would start a call's timeout too soon: see [lastArgument].

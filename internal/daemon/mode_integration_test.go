@@ -30,12 +30,12 @@ func (s *sale) world() map[string]string {
 	s.t.Helper()
 	ctx, world := s.t.Context(), map[string]string{}
 	keys := s.redis.Scan(ctx, 0, "seckill:{a:"+s.scope.ActivityID+":*", 1000).Iterator()
-	for keys.Next(ctx) {
-		value, err := s.redis.Dump(ctx, keys.Val()).Result()
+	for key := range keys.Vals(ctx) {
+		value, err := s.redis.Dump(ctx, key).Result()
 		if err != nil && !errors.Is(err, redis.Nil) {
 			s.t.Fatal(err)
 		}
-		world[keys.Val()] = value
+		world[key] = value
 	}
 	if err := keys.Err(); err != nil {
 		s.t.Fatal(err)

@@ -66,8 +66,8 @@ func (s *oneRowShop) deleteFirstVersion() {
 	ctx := s.t.Context()
 
 	keys := s.Redis.Scan(ctx, 0, string(s.Keys)+"*:v:1:*", 10_000).Iterator()
-	for keys.Next(ctx) {
-		s.Redis.Del(ctx, keys.Val())
+	for key := range keys.Vals(ctx) {
+		s.Redis.Del(ctx, key)
 	}
 }
 
