@@ -92,27 +92,31 @@ type purchaseRow struct {
 }
 
 var purchaseRows = []purchaseRow{
-	{figure: trial.p99, result: result{
-		work: workP99, unit: "ms",
+	{
+		figure: trial.p99,
+		work:   workP99, unit: "ms",
 		does: "From the call until its reply, as the load generator sees it.",
 		limit: "A purchase may wait behind the daemon's round trips, each of which occupies Redis for about a millisecond. " +
 			"The busy loop shows how much the machine adds without any command of the daemon.",
-	}},
-	{figure: trial.slowest, worst: true, result: result{
+	},
+	{
+		figure: trial.slowest, worst: true,
 		work: "Slowest purchase during releases", unit: "ms", aim: bound{atMost: gatewayBudgetMS},
 		does:  "The worst of the three trials. The target is the gateway's budget.",
 		limit: "As for the P99. The next row shows how much of it Redis's work can explain.",
-	}},
-	{figure: trial.mostRedisTime, worst: true, result: result{
+	},
+	{
+		figure: trial.mostRedisTime, worst: true,
 		work: "Most Redis CPU time during one purchase", unit: "ms", aim: bound{atMost: gatewayBudgetMS},
 		does:  "The worst of the three trials. It is an upper bound on the wait for the daemon's commands.",
 		limit: "It also counts the other buyers' commands, and Redis's work while the reply waits for the load generator.",
-	}},
-	{figure: trial.redisShare, result: result{work: "Redis's own share of its core", unit: "%"}},
-	{figure: trial.generatorShare, result: result{
-		work: "CPU time of the load generator", unit: "% of a core", does: "It has its own core.",
-	}},
-	{figure: trial.purchaseRate, result: result{work: "Purchases generated", unit: "/s"}},
+	},
+	{figure: trial.redisShare, work: "Redis's own share of its core", unit: "%"},
+	{
+		figure: trial.generatorShare,
+		work:   "CPU time of the load generator", unit: "% of a core", does: "It has its own core.",
+	},
+	{figure: trial.purchaseRate, work: "Purchases generated", unit: "/s"},
 }
 
 func (p purchaseRow) of(trials []trial) result {

@@ -77,7 +77,7 @@ func TestAShortageNamesTheUnitsThatAreFreeInAnOldRow(t *testing.T) {
 	} {
 		old := ledger.Version{
 			Number: 1, Quota: 30, Rolled: true, Row: &ledger.Row{Total: 25, Sold: c.active},
-			Orders: ledger.Orders{Active: c.active, Cancelled: 30 - c.active},
+			Active: c.active, Cancelled: 30 - c.active,
 		}
 		current := ledger.Version{Number: 2, Quota: 80, Withheld: 80 - c.total, Row: &ledger.Row{Total: c.total}}
 

@@ -36,9 +36,11 @@ func TestAPauseAndARecountWorkWhateverTheCountersHold(t *testing.T) {
 				}
 				s.compare()
 
-				request := sales.StateRequest{ActivityID: s.scope.ActivityID, Version: &s.scope.Version}
-				request.Actor = "operator"
-				request.Reason = "recount"
+				request := sales.StateRequest{
+					ActivityID: s.scope.ActivityID, Version: &s.scope.Version,
+					Actor:  "operator",
+					Reason: "recount",
+				}
 				if _, err := s.daemon.Services.Sales.Close(t.Context(), request); err == nil {
 					t.Fatal("it was closed, so it can never be recounted")
 				}

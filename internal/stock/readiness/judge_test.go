@@ -54,8 +54,8 @@ func (s *shop) hour(n int) time.Time { return s.now.Add(time.Duration(n) * time.
 
 func (s *shop) create(id reservation.VersionID, from, until int) {
 	b := stores.LiveBucket{
-		Current:         id.Version,
-		RegisteredScope: pgstore.RegisteredScope{Scope: id.Scope(0), State: reservation.ScopeActive, StartsAt: s.hour(from), EndsAt: s.hour(until)},
+		Current: id.Version,
+		Scope:   id.Scope(0), State: reservation.ScopeActive, StartsAt: s.hour(from), EndsAt: s.hour(until),
 	}
 	b.Redis.SnapshotReply = lua.SnapshotReply{TimeMS: s.now.UnixMilli(), State: lua.StateActive, Initial: 10, Available: 10}
 	s.buckets = append(s.buckets, b)
