@@ -30,7 +30,8 @@ func stillSelling(versions []ending) bool {
 }
 
 // stragglers lists the reservations for which a roll would probably pause a running sale in vain.
-// A queued message is none, since only a pause drains a backlog. Answered ones get more time, for early recovery.
+// A queued message is none, since only a pause drains a backlog, unless the consumer has already passed over it once.
+// Answered ones get more time, for early recovery.
 func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]reservation.Ref, error) {
 	if r.answersLate || !stillSelling(versions) {
 		return nil, nil
@@ -42,7 +43,9 @@ func (m *Manager) stragglers(ctx context.Context, r Roll, versions []ending) ([]
 	all = slices.DeleteFunc(all, func(u undecided) bool { return !u.olderThan(stragglerAge) })
 	messages := r.searchMessages(ctx, all)
 	state := func(u undecided) reservation.MessageState { return messages[u.record.MessageID].State }
-	all = slices.DeleteFunc(all, func(u undecided) bool { return state(u) == reservation.MessagePending })
+	all = slices.DeleteFunc(all, func(u undecided) bool {
+		return state(u) == reservation.MessagePending && u.record.Early.Since != reservation.EarlyConsumed
+	})
 	r.noteDeadLetters(all, messages)
 
 	if r.waited {
