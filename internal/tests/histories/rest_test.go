@@ -167,15 +167,15 @@ func (w *world) pausedByRoll() bool {
 		               WHERE state = 'PAUSED' AND successor IS NOT NULL)`)[0]
 }
 
-// toldToFinishRoll reports whether a notice or a refused approval has advised that since the last roll.
+// toldToFinishRoll reports whether a notice, a refused approval or a refused addition has advised that since the last roll.
 func (w *world) toldToFinishRoll() bool {
-	adviceOf := map[string]string{"approve": "has begun: finish it", "offer": finishTheRoll}
+	adviceOf := map[string][]string{"approve": {"has begun: finish it"}, "offer": {finishTheRoll, "run `scope roll` again first"}}
 
 	for i, s := range slices.Backward(w.played) {
 		if s.verb() == "roll" {
 			break
 		}
-		if advice, told := adviceOf[s.verb()]; told && strings.Contains(w.outcomes[i], advice) {
+		if slices.ContainsFunc(adviceOf[s.verb()], func(advice string) bool { return strings.Contains(w.outcomes[i], advice) }) {
 			return true
 		}
 	}
