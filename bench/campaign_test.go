@@ -21,7 +21,7 @@ func (s *realShop) measureCampaign() {
 		setting        = "Each SKU has 100 orders, of which 10 are cancelled, and the stock table is the shop's own."
 	)
 	file, scopes := s.saleFile(activity, skus)
-	s.command("scope", "create", "--file", file)
+	s.command("sale", "create", "--file", file)
 	for _, scope := range scopes {
 		s.sell(scope, 100)
 	}
@@ -37,5 +37,5 @@ func (s *realShop) measureCampaign() {
 		s.add(result{work: work + ": round trips per SKU", value: trips / skus, want: bound{atMost: mostTrips}})
 	}
 	measure("Sale report of 200 SKUs", 6, 7.8, "report", "sale")
-	measure("Roll of 200 SKUs", 7, 12.6, "scope", "roll", "--buckets", "2")
+	measure("Roll of 200 SKUs", 7, 12.6, "sale", "roll", "--buckets", "2")
 }

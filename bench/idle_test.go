@@ -71,14 +71,14 @@ func closedShop(t *testing.T) *shop {
 	s := newShop(t)
 	s.config.Postgres.URL = stacktest.LoginURL(t, s.stack, s.config.Postgres.URL, "seckill_daemon", "seckill_operator")
 	file, scopes := s.saleFile("closed", 20)
-	s.run(nil, "scope", "create", "--file", file)
+	s.run(nil, "sale", "create", "--file", file)
 	for _, scope := range scopes {
 		s.sell(scope, 100)
 	}
 	must(s.db.Exec(s.ctx, `
 		UPDATE shop.orders SET status = 'CANCELLED' WHERE user_id LIKE '%0';
 		UPDATE shop.stock SET sold = sold - 10`))
-	s.run(nil, "scope", "close", "--activity", "closed", "--yes")
+	s.run(nil, "sale", "close", "--activity", "closed", "--yes")
 	return s
 }
 

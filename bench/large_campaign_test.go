@@ -29,7 +29,7 @@ func largeCampaign(t *testing.T, skus int) (*shop, []reservation.Scope) {
 	s.config.Postgres.URL = stacktest.LoginURL(t, s.stack, s.config.Postgres.URL, "seckill_daemon", "seckill_operator")
 
 	file, scopes := s.saleFile("campaign", skus)
-	s.run(nil, "scope", "create", "--file", file)
+	s.run(nil, "sale", "create", "--file", file)
 
 	// No gateway sends here, which the sanity check of messages would take for a wrong topic.
 	must(s.db.Exec(s.ctx, `UPDATE seckill.scope_allocation SET messages_seen_on = $1`, "topic "+s.config.RocketMQ.Topic+", key "+reservation.DefaultKey))

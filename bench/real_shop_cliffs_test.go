@@ -53,7 +53,7 @@ func (s *realShop) measureOverview() {
 func (s *realShop) measureRoll() {
 	const activity, skus = "rolled", 200
 	file, scopes := s.saleFile(activity, skus)
-	s.command("scope", "create", "--file", file)
+	s.command("sale", "create", "--file", file)
 	for _, scope := range scopes {
 		s.sell(scope, 100)
 	}
@@ -71,7 +71,7 @@ func (s *realShop) measureRoll() {
 		})
 	}()
 	before := s.registryRowsRead()
-	trips, seconds := s.command("scope", "roll", "--activity", activity)
+	trips, seconds := s.command("sale", "roll", "--activity", activity)
 	<-watched
 	s.add(result{
 		work: "Downtime during a roll of 200 SKUs", unit: "s", value: secondsOut, aim: bound{atMost: 3},

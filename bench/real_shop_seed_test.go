@@ -104,7 +104,7 @@ func (s *shop) seedRedis() {
 	must(pipe.Exec(s.ctx))
 }
 
-// saleFile writes a file for `scope create --file`, and returns the scopes that it describes.
+// saleFile writes a file for `sale create --file`, and returns the scopes that it describes.
 func (s *shop) saleFile(activity string, skus int) (path string, scopes []reservation.Scope) {
 	text := []byte("versions:\n")
 	for i := range skus {

@@ -113,7 +113,7 @@ func (s *realShop) measureCommands() {
 	s.add(result{work: "Registry rows read by quick reconciliation, per SKU", value: (s.registryRowsRead() - before) / float64(s.live), want: bound{atMost: 7.3}})
 	each("`status` with reselling enabled, per version", s.live, 0.2, "Every sale has cancelled orders.", "status")
 	file, scopes := s.saleFile("today", 100)
-	each("`scope create --file`, per SKU", len(scopes), 3.5, "A file of 100 SKUs. Its preview and its creation each read all live authority records.", "scope", "create", "--file", file)
+	each("`sale create --file`, per SKU", len(scopes), 3.5, "A file of 100 SKUs. Its preview and its creation each read all live authority records.", "sale", "create", "--file", file)
 	for _, scope := range scopes {
 		s.sell(scope, 100)
 	}

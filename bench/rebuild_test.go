@@ -51,7 +51,7 @@ func measureRebuild(t *testing.T, orders int) (cost rebuildCost) {
 		return cmd
 	}
 	file, scopes := s.saleFile(activity, rebuiltSKUs)
-	check(command("scope", "create", "--file", file).Run())
+	check(command("sale", "create", "--file", file).Run())
 	for _, scope := range scopes {
 		s.sell(scope, orders/rebuiltSKUs)
 	}

@@ -82,7 +82,7 @@ const noBucketCount = "its meta has no bucket count, as in an imported sale or o
 
 var errNoBucketCount = &advice.Error{
 	ForLibrary: noBucketCount + "it must be listed in a catalog from NewCatalog",
-	ForService: noBucketCount + "`reconciler scope roll` opens a version that has one",
+	ForService: noBucketCount + "`reconciler sale roll` opens a version that has one",
 }
 
 // sales returns the meta's version, and then the previous ones.

@@ -114,7 +114,7 @@ var (
 )
 
 // RedisCatalog is a [ScopeSource] and [VersionSource] that reads versions and bucket counts from Redis. It sells
-// whatever `scope create` and `scope roll` have opened, and follows a roll within a second. It is safe for concurrent
+// whatever `sale create` and `sale roll` have opened, and follows a roll within a second. It is safe for concurrent
 // use, and need not be started or closed.
 //
 // A sale without a bucket count in Redis, such as an imported one, must be listed in a [Catalog] instead.

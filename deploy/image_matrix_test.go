@@ -98,7 +98,7 @@ func TestMatrixImage(t *testing.T) {
 		return buildah(slices.Concat(run, strings.Fields(line))...)
 	}
 	reconciler("migrate up --with-reference")
-	reconciler("scope create --activity " + scope.ActivityID + " --sku " + scope.SKUID + " --version 1 --total 10 --starts now --ends +1h")
+	reconciler("sale create --activity " + scope.ActivityID + " --sku " + scope.SKUID + " --version 1 --total 10 --starts now --ends +1h")
 	scope.Version, scope.Bucket = 1, 0
 	id := orderBehindRedis(t, database, scope)
 	reconciler("run --once")

@@ -222,7 +222,7 @@ func (r *Refencer) restore(ctx context.Context, w scopeWalk) *worker.Tally {
 }
 
 // allRegistered looks for versions that the registry still lacks. With one, the halt stays for all
-// scopes until `scope import` registers it. They are fenced meanwhile.
+// scopes until `sale import` registers it. They are fenced meanwhile.
 func (r *Refencer) allRegistered(ctx context.Context, tally *worker.Tally) bool {
 	lacking, failures := r.Registered.Unregistered(ctx)
 	for _, err := range failures {
@@ -230,7 +230,7 @@ func (r *Refencer) allRegistered(ctx context.Context, tally *worker.Tally) bool 
 	}
 	for _, scope := range lacking {
 		tally.Task(scope, reservation.TaskUnregisteredScope, reservation.CauseOnSale, "")
-		tally.Failed(fmt.Errorf("version %d of SKU %s is in Redis and not registered: releases stay halted until `reconciler scope import` has registered it",
+		tally.Failed(fmt.Errorf("version %d of SKU %s is in Redis and not registered: releases stay halted until `reconciler sale import` has registered it",
 			scope.Version, scope.SKUID))
 	}
 	return len(lacking)+len(failures) == 0

@@ -139,7 +139,7 @@ func (r *Report) RequireRegistered(failure error) {
 		if sale.Ours {
 			r.Incomplete = append(r.Incomplete, Incomplete{
 				Source: SourcePostgres, Scope: new(jsonScope(sale.VersionID().Scope(0))), ofSKU: true,
-				Reason: "the sale belongs to this database and is not registered, so it was not compared: run `reconciler scope import --all`",
+				Reason: "the sale belongs to this database and is not registered, so it was not compared: run `reconciler sale import --all`",
 			})
 		}
 	}

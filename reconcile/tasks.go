@@ -284,7 +284,7 @@ func (r *run) addUnplaced(s *scopeReading) {
 	r.report.Incomplete = append(r.report.Incomplete, Incomplete{
 		Source: SourcePostgres, Scope: &name, ofUnplaced: true,
 		Reason: fmt.Sprintf("%d orders name no activity_version, such as that of reservation %s, and Redis does not show of which version they are. "+
-			"If they are of this one, their units may be sold twice: name their version with `reconciler scope place-orders` (task %s)", u.Orders, u.Example, reservation.TaskOrderWithoutVersion),
+			"If they are of this one, their units may be sold twice: name their version with `reconciler sale place-orders` (task %s)", u.Orders, u.Example, reservation.TaskOrderWithoutVersion),
 	})
 	if u.InTask > 0 {
 		r.report.unplaced = append(r.report.unplaced, reservation.TaskReport{

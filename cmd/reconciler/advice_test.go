@@ -68,7 +68,7 @@ func catalogueQuotes(t *testing.T) []string {
 }
 
 // needsReason matches the commands that refuse to run without --reason.
-var needsReason = regexp.MustCompile(`^(mode (act|observe)|task (approve|reject)|transfer (create|cancel)|scope supply)`)
+var needsReason = regexp.MustCompile(`^(mode (act|observe)|task (approve|reject)|transfer (create|cancel)|sale supply)`)
 
 func parseAdvice(line string) error {
 	line = regexp.MustCompile(`\{(version|bucket|flags)\}`).ReplaceAllString(line, "--activity 1 --sku 1 --version 1")

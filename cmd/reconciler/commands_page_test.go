@@ -43,6 +43,8 @@ func TestTheCommandsPageIsUpToDate(t *testing.T) {
 func commandSections(cmd *cobra.Command) string {
 	const width = 120
 
+	hideSwitchValues(cmd)
+
 	usage := cmd.UseLine()
 	if cmd.HasSubCommands() {
 		usage = cmd.CommandPath() + " COMMAND"

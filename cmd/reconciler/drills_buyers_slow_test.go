@@ -180,8 +180,8 @@ var refusalCommands = []struct {
 	code        string
 	begins, end *regexp.Regexp
 }{
-	{answercheck.NotActive, regexp.MustCompile(`^scope (pause|close) `), regexp.MustCompile(`^scope resume `)},
-	{answercheck.Ended, regexp.MustCompile(`^scope reschedule .*--ends now`), regexp.MustCompile(`^scope reschedule .*--ends \+`)},
+	{answercheck.NotActive, regexp.MustCompile(`^sale (pause|close) `), regexp.MustCompile(`^sale resume `)},
+	{answercheck.Ended, regexp.MustCompile(`^sale reschedule .*--ends now`), regexp.MustCompile(`^sale reschedule .*--ends \+`)},
 }
 
 // noteCommand is called before a command runs, and its result afterwards.

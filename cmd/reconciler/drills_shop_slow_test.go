@@ -86,7 +86,7 @@ func (s *drillShop) createByOwnTool() {
 		saletest.Stock(s.t, s.db, sale, units)
 	}
 	s.inRedis("set", reservation.DefaultKeyspace.CurrentVersion(s.sale.ActivityID), 1)
-	s.run(exitDone, "scope import $ACTIVITY")
+	s.run(exitDone, "sale import $ACTIVITY")
 }
 
 func (s *drillShop) createByCommand() {
@@ -96,7 +96,7 @@ func (s *drillShop) createByCommand() {
 	}
 	file := filepath.Join(s.t.TempDir(), "skus.csv")
 	s.must(os.WriteFile(file, []byte(strings.Join(rows, "\n")), 0o600))
-	s.run(exitDone, "scope create $ACTIVITY --version 1 --starts now --ends +1h --file "+file)
+	s.run(exitDone, "sale create $ACTIVITY --version 1 --starts now --ends +1h --file "+file)
 }
 
 // run also notes whether the command gives a reason to refuse buyers.
@@ -189,7 +189,7 @@ func (s *drillShop) sellUnattended() {
 	}
 	s.must(s.stack.CreateTopic(s.t.Context(), "%DLQ%"+s.route.group, 1))
 	s.enqueue("%DLQ%"+s.route.group, s.admit(20, expired, reservation.StatusEnqueued))
-	s.run(exitDone, "scope reschedule $ACTIVITY --ends now --yes")
+	s.run(exitDone, "sale reschedule $ACTIVITY --ends now --yes")
 }
 
 // postgresLoses restores a backup from before the changes.

@@ -55,7 +55,7 @@ var drills = []drill{
 	{name: "Redis is empty and the sale is imported", breaks: devstack.Options{Redis: true}, stage: (*drillShop).loseImportedSales, recover: func(s *drillShop) {
 		approved := s.obey("config_missing", "task approve", fromStatus, fromReconcile, fromTask)
 		s.awaitWalkIns()
-		s.enter(exitDone, s.commandIn(approved, "scope resume"))
+		s.enter(exitDone, s.commandIn(approved, "sale resume"))
 	}},
 	{name: "Redis is empty and the shop's tool resumes", breaks: devstack.Options{Redis: true}, stage: (*drillShop).loseImportedSales, recover: func(s *drillShop) {
 		s.obey("config_missing", "task approve", fromStatus)
@@ -81,16 +81,16 @@ var drills = []drill{
 		s.watch()
 		s.sellTo(40)
 		s.redisLoses(func() {
-			s.run(exitDone, "scope reschedule $ACTIVITY --longer-by 1h --yes")
+			s.run(exitDone, "sale reschedule $ACTIVITY --longer-by 1h --yes")
 			s.sellTo(120)
 		})
 	}, recover: func(*drillShop) {}},
 	{name: "Redis is restored to before an ended sale was extended", breaks: devstack.Options{Redis: true}, stage: func(s *drillShop) {
 		s.watch()
 		s.sellTo(40)
-		s.run(exitDone, "scope reschedule $ACTIVITY --ends now --yes")
+		s.run(exitDone, "sale reschedule $ACTIVITY --ends now --yes")
 		s.redisLoses(func() {
-			s.run(exitDone, "scope reschedule $ACTIVITY --ends +1h --yes")
+			s.run(exitDone, "sale reschedule $ACTIVITY --ends +1h --yes")
 			s.sellTo(120)
 		})
 	}, recover: func(s *drillShop) {
@@ -121,7 +121,7 @@ var drills = []drill{
 			s.sellWithoutResends()
 		})
 	}, recover: func(s *drillShop) {
-		importAll := s.advised("unregistered_scope", "scope import", fromStatus, fromReconcile, fromTask)
+		importAll := s.advised("unregistered_scope", "sale import", fromStatus, fromReconcile, fromTask)
 		s.run(exitDone, "status", fmt.Sprint(s.ordersLost, " orders may be lost"))
 		s.enter(exitDone, importAll)
 		s.recreateEveryOrder()
@@ -149,9 +149,9 @@ var drills = []drill{
 		}
 		s.keepDaemonRunning()
 	}, recover: func(s *drillShop) {
-		s.obey("invariant_broken", "scope pause", fromStatus, fromReconcile, fromTask)
+		s.obey("invariant_broken", "sale pause", fromStatus, fromReconcile, fromTask)
 		approved := s.obey("invariant_broken", "task approve", fromStatus, fromReconcile, fromTask)
-		s.enter(exitDone, s.commandIn(approved, "scope resume"))
+		s.enter(exitDone, s.commandIn(approved, "sale resume"))
 	}},
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/seckill/reconciler/internal/texts/tabular"
 )
@@ -27,6 +28,24 @@ func wrapHelp(root *cobra.Command, width int) {
 		}
 
 		printHelp(cmd, args)
+	})
+}
+
+// showSwitchesPlainly makes every command's help list a boolean flag as --all, instead of --all[=true|false].
+func showSwitchesPlainly(root *cobra.Command) {
+	printHelp := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		hideSwitchValues(cmd)
+		printHelp(cmd, args)
+	})
+}
+
+// hideSwitchValues wraps each boolean value, which hides the method IsBoolFlag that makes pflag list the values.
+func hideSwitchValues(cmd *cobra.Command) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Value.Type() == "bool" {
+			f.Value = struct{ pflag.Value }{f.Value}
+		}
 	})
 }
 

@@ -30,3 +30,13 @@ func TestNoHeadingOfTheHelpIsEmpty(t *testing.T) {
 		t.Error(help)
 	}
 }
+
+func TestNoHelpListsTheValuesOfABooleanFlag(t *testing.T) {
+	for _, cmd := range ours(newRoot(&app{})) {
+		line := append(strings.Fields(cmd.CommandPath())[1:], "--help")
+
+		if _, help, _ := run(t, line...); !strings.Contains(help, "--help  ") || strings.Contains(help, "[=") {
+			t.Error(help)
+		}
+	}
+}

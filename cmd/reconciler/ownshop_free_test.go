@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-const supplyFirst = "scope supply $SKU --version 1 --reason test "
+const supplyFirst = "sale supply $SKU --version 1 --reason test "
 
 func (s *stockShop) showOnlyFree() {
 	s.t.Helper()
@@ -94,7 +94,7 @@ func TestFreeViewWithheldUnitsComeBackAfterARoll(t *testing.T) {
 	s.sell(4)
 	s.setFree(1)
 	s.run(exitDone, supplyFirst+"--follow")
-	s.run(exitDone, "scope roll $ACTIVITY --output json", `"sold": 4`, `"left": 1`, `"prepared": false`)
+	s.run(exitDone, "sale roll $ACTIVITY --output json", `"sold": 4`, `"left": 1`, `"prepared": false`)
 
 	s.setFree(3)
 	s.run(exitDone, supplyNext+"--follow", "3 are available")

@@ -44,7 +44,7 @@ func TestNothingIsProvedBesideASwappedTable(t *testing.T) {
 		s.run(exitIncomplete, line, "public.retired")
 	}
 	s.run(exitFailed, moveUnits+"1", "public.retired")
-	s.run(exitFailed, "scope roll $ACTIVITY", "reconciliation failed (incomplete)")
+	s.run(exitFailed, "sale roll $ACTIVITY", "reconciliation failed (incomplete)")
 }
 
 func TestASecondVersionIsCreatedWhileTheViewIsSuspended(t *testing.T) {

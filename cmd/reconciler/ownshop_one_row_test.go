@@ -21,8 +21,8 @@ func newOneRowShop(t *testing.T) *stockShop {
 func (s *stockShop) startSecondRound(units int) {
 	s.t.Helper()
 
-	s.run(exitDone, "scope close $SKU --version 1")
-	s.run(exitDone, fmt.Sprintf("scope create $SKU --version 2 --total %d --starts now --ends +1h", units))
+	s.run(exitDone, "sale close $SKU --version 1")
+	s.run(exitDone, fmt.Sprintf("sale create $SKU --version 2 --total %d --starts now --ends +1h", units))
 	s.sql(keepOneRow, 1)
 	s.version = 2
 }
@@ -52,7 +52,7 @@ func TestADeliveryToAnInheritedRowRestoresExactlyTheWithheldUnits(t *testing.T) 
 			}
 			s.sell(1)
 
-			const supply = "scope supply $SKU --version 2 --reason counted "
+			const supply = "sale supply $SKU --version 2 --reason counted "
 			s.sql(`UPDATE stock SET total = $1, sold = $2`, c.total, c.sold)
 			s.run(exitDrift, "reconcile --output json", fmt.Sprintf("its total is %d, and %d are sold", c.total, c.sold))
 			s.run(exitDone, supply+"--follow")
@@ -80,5 +80,5 @@ func TestAViewThatOnlyJoinsTheRegistryNeedsARowPerVersion(t *testing.T) {
 	s.roll(dropOldRow)
 
 	s.sql(`INSERT INTO stock SELECT act, 'stocked', 3, 10, 0 FROM stock`)
-	s.run(exitDone, "scope create $SKU --version 3 --total 10 --starts now --ends +1h --dry-run", "has no stock row")
+	s.run(exitDone, "sale create $SKU --version 3 --total 10 --starts now --ends +1h --dry-run", "has no stock row")
 }

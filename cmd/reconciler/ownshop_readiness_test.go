@@ -59,7 +59,7 @@ func TestTheNextSaleNeedsItsStockInEveryKindOfView(t *testing.T) {
 				CREATE VIEW seckill.stock_evidence AS SELECT act AS activity_id, sku AS sku_id, ` + columns + ` FROM public.stock;
 				GRANT SELECT ON seckill.stock_evidence TO seckill_daemon, seckill_operator`)
 			activity := s.scope.ActivityID + "n"
-			create := "scope create --sku tv --version 1 --total 10 --starts +2h --ends +3h --activity " + activity
+			create := "sale create --sku tv --version 1 --total 10 --starts +2h --ends +3h --activity " + activity
 
 			s.run(exitDone, create+" --dry-run", "warning: The shop has no stock row")
 			s.sql(`INSERT INTO stock VALUES ($1, 'tv', 1, 9, 0)`, activity)
@@ -83,7 +83,7 @@ func TestAnEveningRoundWarnsThatTheMorningRoundWillNeverSell(t *testing.T) {
 	s := newOneRowShop(t)
 	activity := s.scope.ActivityID + "n"
 	s.sql(`INSERT INTO stock VALUES ($1, 'tv', 1, 10, 0), ($1, 'pc', 1, 10, 0)`, activity)
-	create := "scope create --total 5 --activity " + activity
+	create := "sale create --total 5 --activity " + activity
 
 	s.run(exitDone, create+" --sku tv --version 1 --starts +1h --ends +2h")
 	s.run(exitDone, create+" --sku pc --version 1 --starts +1h --ends +2h")

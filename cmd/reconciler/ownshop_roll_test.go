@@ -56,7 +56,7 @@ func (s *stockShop) roll(statement string) {
 }
 
 func (s *stockShop) rollCommand() string {
-	return fmt.Sprint("scope roll $ACTIVITY --version ", s.version+1)
+	return fmt.Sprint("sale roll $ACTIVITY --version ", s.version+1)
 }
 
 // open expects one command to open the next version.
@@ -136,7 +136,7 @@ func TestOneRowRollsInOneCommand(t *testing.T) {
 	s := newOneRowShop(t)
 	s.open() // before the first sale
 	s.sell(2)
-	s.run(exitFailed, "scope roll $ACTIVITY", "may be a repeat", "--version 3`")
+	s.run(exitFailed, "sale roll $ACTIVITY", "may be a repeat", "--version 3`")
 	s.wantStock(s.at(2, 0), "ACTIVE", 8, 2)
 
 	s.open()
@@ -152,11 +152,11 @@ func TestWithoutAStockViewARollTakesTwoRuns(t *testing.T) {
 	s.sql(`DROP VIEW IF EXISTS seckill.stock_evidence`)
 	s.buy(s.scope, "ann")
 
-	s.run(exitDone, "scope roll $ACTIVITY", "prepared", "set the total of version 1 to 1, and that of version 2 to 9")
+	s.run(exitDone, "sale roll $ACTIVITY", "prepared", "set the total of version 1 to 1, and that of version 2 to 9")
 	s.wantStock(s.at(2, 0), "PREPARED", 9, 0)
-	s.run(exitDone, "scope roll $ACTIVITY")
+	s.run(exitDone, "sale roll $ACTIVITY")
 	s.wantStock(s.at(2, 0), "ACTIVE", 9, 0)
-	s.run(exitFailed, "scope roll $ACTIVITY", "may be a repeat")
+	s.run(exitFailed, "sale roll $ACTIVITY", "may be a repeat")
 }
 
 // lock begins a transaction that keeps all readers out of a table.
@@ -182,8 +182,8 @@ func TestShowingARolledSaleWaitsForNoTableOfTheShop(t *testing.T) {
 
 	for _, table := range []string{"public.sales", "public.stock"} {
 		s.lock(table)
-		s.run(exitDone, "scope show $ACTIVITY --output json", "ACTIVE")
-		s.run(exitDone, "scope show $ACTIVITY", "ACTIVE", "cannot add up the versions", "lock timeout")
+		s.run(exitDone, "sale show $ACTIVITY --output json", "ACTIVE")
+		s.run(exitDone, "sale show $ACTIVITY", "ACTIVE", "cannot add up the versions", "lock timeout")
 	}
 }
 
@@ -204,7 +204,7 @@ func TestADeletedOrderOfASecondRoundNeedsItsRestock(t *testing.T) {
 	// A SKU has no version in this view until it is created.
 	s.sql(`INSERT INTO stock SELECT act, 'stocked', 2, 10, 0 FROM stock`)
 	for sku, warns := range map[string]bool{"stocked": false, "unstocked": true} {
-		create := fmt.Sprintf("scope create --activity %s --sku %s --version 2 --total 10 --starts now --ends +1h --dry-run", s.scope.ActivityID, sku)
+		create := fmt.Sprintf("sale create --activity %s --sku %s --version 2 --total 10 --starts now --ends +1h --dry-run", s.scope.ActivityID, sku)
 		if _, stdout, stderr := s.program(strings.Fields(create)...); strings.Contains(stdout+stderr, "has no stock row") != warns {
 			t.Errorf("SKU %s: want a warning: %t\n%s%s", sku, warns, stdout, stderr)
 		}

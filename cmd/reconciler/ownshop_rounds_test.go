@@ -52,10 +52,10 @@ func TestOneCommandPlacesTheOrdersThatASecondRoundCannotClaim(t *testing.T) {
 				ALTER TABLE seckill.reservation_claim ENABLE ALWAYS TRIGGER guard_row`)
 			s.run(exitIncomplete, "reconcile --repair --yes", "place-orders")
 
-			s.run(exitFailed, "scope place-orders $ACTIVITY --version 9")
-			s.run(exitFailed, "scope place-orders $ACTIVITY --version 1 --yes", "add --sku")
-			s.run(exitDone, "scope place-orders $SKU --version 1 --dry-run", "ORDERS")
-			s.run(exitDone, "scope place-orders $ACTIVITY --version 2")
+			s.run(exitFailed, "sale place-orders $ACTIVITY --version 9")
+			s.run(exitFailed, "sale place-orders $ACTIVITY --version 1 --yes", "add --sku")
+			s.run(exitDone, "sale place-orders $SKU --version 1 --dry-run", "ORDERS")
+			s.run(exitDone, "sale place-orders $ACTIVITY --version 2")
 			s.wantClaims("buyer1:1 buyer2:1 buyer3: buyer4:2 buyer5:2") // Redis still has buyer3
 
 			s.run(exitDone, "reconcile --repair --yes")
@@ -115,14 +115,14 @@ func TestStatusNamesTheCancelledUnitsOfAReplacedRound(t *testing.T) {
 
 		s.markCancelled(true, "buyer1", "buyer2")
 		s.wantSaid("status", true, `--version 2 --add 2 --reason "earlier-round-1"`)
-		s.run(exitDone, "scope supply $SKU --version 2 --add 2 --reason earlier-round-1")
+		s.run(exitDone, "sale supply $SKU --version 2 --add 2 --reason earlier-round-1")
 		s.wantSaid("status", false, "--add")
 
 		s.markCancelled(true, "buyer3", "buyer4")
 		s.wantSaid("status", true, `--add 2 --reason "earlier-round-3"`)
 		s.wantSaid("report sale --output json --activity "+s.scope.ActivityID, true, `"withdrawn": 6`, `"held_by_cancelled": 2`, `"left": 6`, `"replaced"`)
 
-		s.run(exitDone, "scope supply $SKU --version 2 --withdraw 1 --reason damaged")
+		s.run(exitDone, "sale supply $SKU --version 2 --withdraw 1 --reason damaged")
 		s.wantSaid("status", true, "have 4 cancelled orders", "added since: 2", "--add 2")
 
 		s.inRedis("DEL", reservation.DefaultKeyspace.Meta(s.scope), reservation.DefaultKeyspace.Stock(s.scope))

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-const supplyNext = "scope supply $SKU --version 2 --reason test "
+const supplyNext = "sale supply $SKU --version 2 --reason test "
 
 // newCancellingShop has had 4 orders for its 10 units, of which the first 2 are cancelled and restocked.
 func newCancellingShop(t *testing.T) *stockShop {
@@ -115,8 +115,8 @@ func TestRowsThePrintedTotalsLeaveCancelledUnitsInTheOldRow(t *testing.T) {
 	t.Parallel()
 
 	s := newCancellingShop(t)
-	s.run(exitDone, "scope roll $ACTIVITY", "set the total of version 1 to 4, and that of version 2 to 6")
-	s.run(exitDone, "scope roll $ACTIVITY --prepare --output json", `"old_total": 4`, `"new_total": 6`)
+	s.run(exitDone, "sale roll $ACTIVITY", "set the total of version 1 to 4, and that of version 2 to 6")
+	s.run(exitDone, "sale roll $ACTIVITY --prepare --output json", `"old_total": 4`, `"new_total": 6`)
 	s.sql(`UPDATE stock SET total = 4; INSERT INTO stock SELECT act, sku, 2, 6, 0 FROM stock`)
 	s.open()
 	s.run(exitDone, "reconcile --deep")
@@ -136,9 +136,9 @@ func TestRowsARollPassesOnNoUnitThatStaffHaveSold(t *testing.T) {
 	s.sell(2)
 	s.sql(`UPDATE stock SET sold = sold + 1`)
 
-	s.run(exitDone, "scope roll $ACTIVITY", "set the total of version 1 to 3, and that of version 2 to 7")
+	s.run(exitDone, "sale roll $ACTIVITY", "set the total of version 1 to 3, and that of version 2 to 7")
 	s.sql(capOldRow, 1)
-	s.run(exitDone, "scope roll $ACTIVITY", "offers 7 instead of 8")
+	s.run(exitDone, "sale roll $ACTIVITY", "offers 7 instead of 8")
 	s.wantStock(s.at(2, 0), "ACTIVE", 7, 0)
 }
 
@@ -170,7 +170,7 @@ func TestRowsARollLeavesALargeShortageToTheOperatorIfFollowingIsOff(t *testing.T
 	s.env = append(s.env, "RECONCILER_STOCK_FOLLOW=off")
 	s.setFree(2)
 
-	s.run(exitDone, "scope roll $ACTIVITY", "Redis offers 8 more", "--follow")
+	s.run(exitDone, "sale roll $ACTIVITY", "Redis offers 8 more", "--follow")
 	s.wantStock(s.at(2, 0), "ACTIVE", 10, 0)
 	s.run(exitDone, supplyNext+"--follow", "2 are available")
 }
@@ -181,7 +181,7 @@ func TestRowsARollGivesNoTotalsForASharedRow(t *testing.T) {
 	s := newOneRowShop(t)
 	s.sell(2)
 
-	if prepared := s.run(exitDone, "scope roll $ACTIVITY --prepare --output json"); strings.Contains(prepared, "new_total") {
+	if prepared := s.run(exitDone, "sale roll $ACTIVITY --prepare --output json"); strings.Contains(prepared, "new_total") {
 		t.Errorf("the roll gives totals to write:\n%s", prepared)
 	}
 }
@@ -190,8 +190,8 @@ func TestRowsARollNamesPrepareOnlyIfItWasGiven(t *testing.T) {
 	t.Parallel()
 	s := newCancellingShop(t)
 
-	if said := s.run(exitDone, "scope roll $ACTIVITY", "run this command again."); strings.Contains(said, "--prepare") {
+	if said := s.run(exitDone, "sale roll $ACTIVITY", "run this command again."); strings.Contains(said, "--prepare") {
 		t.Errorf("the roll names a flag that was not given:\n%s", said)
 	}
-	s.run(exitDone, "scope roll $ACTIVITY --prepare", "run this command again without --prepare.")
+	s.run(exitDone, "sale roll $ACTIVITY --prepare", "run this command again without --prepare.")
 }

@@ -27,7 +27,7 @@ func newShopInDeficit(t *testing.T) *ownShop {
 func TestDeficitIsFilledInAClosedVersion(t *testing.T) {
 	t.Parallel()
 	s := newShopInDeficit(t)
-	s.run(exitDone, "scope close $SKU --version 1")
+	s.run(exitDone, "sale close $SKU --version 1")
 	const byHand = "transfer create $SKU --version 1 --from 1 --to 0 --wait "
 	s.run(exitFailed, byHand+"--units 4 --reason deficit", "is CLOSED")
 	s.run(exitDone, byHand+"--units 1 --reason short")
@@ -40,10 +40,10 @@ func TestDeficitIsFilledInAClosedVersion(t *testing.T) {
 func TestRollAfterAFailover(t *testing.T) {
 	t.Parallel()
 	s := newShopInDeficit(t)
-	s.run(exitFailed, "scope roll $ACTIVITY", "Nothing was paused", "--repair")
+	s.run(exitFailed, "sale roll $ACTIVITY", "Nothing was paused", "--repair")
 	s.run(exitDone, repairAll)
-	s.run(exitDone, "scope roll $ACTIVITY")
-	s.run(exitDone, "scope roll $ACTIVITY")
+	s.run(exitDone, "sale roll $ACTIVITY")
+	s.run(exitDone, "sale roll $ACTIVITY")
 	s.wantStock(s.at(1, 0), "CLOSED", 0, 13)
 	s.wantStock(s.at(2, 0), "ACTIVE", 7, 0)
 }
@@ -51,7 +51,7 @@ func TestRollAfterAFailover(t *testing.T) {
 func TestRollBesideAWithdrawalThatFindsNoUnit(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 2)
-	s.run(exitDone, "scope supply $SKU --version 1 --bucket 0 --withdraw 2 --reason damaged")
+	s.run(exitDone, "sale supply $SKU --version 1 --bucket 0 --withdraw 2 --reason damaged")
 	var id string
 	if err := s.db.QueryRow(t.Context(), `SELECT supply_id FROM seckill.stock_supply`).Scan(&id); err != nil {
 		t.Fatal(err)
@@ -59,8 +59,8 @@ func TestRollBesideAWithdrawalThatFindsNoUnit(t *testing.T) {
 	s.inRedis("del", reservation.DefaultKeyspace.Transfer(s.scope, id)) // a failover undoes it, and buyers take the units
 	s.inRedis("hset", reservation.DefaultKeyspace.Stock(s.scope), "initial", 10, "available", 10)
 	s.buy(s.scope, strings.Split("abcdefghij", "")...)
-	s.run(exitDone, "scope roll $ACTIVITY", "2 available units of version 1 are not moved")
-	s.run(exitDone, "scope roll $ACTIVITY")
+	s.run(exitDone, "sale roll $ACTIVITY", "2 available units of version 1 are not moved")
+	s.run(exitDone, "sale roll $ACTIVITY")
 	s.wantStock(s.at(2, 0), "ACTIVE", 8, 0)
 	s.run(exitDone, "reconcile --deep")
 }
@@ -80,13 +80,13 @@ func TestRollLeavesRoomForARecount(t *testing.T) {
 			s := newOwnShop(t, 1)
 			s.buy(s.scope, "a", "b")
 			s.shift(s.scope, c.available, c.reserved)
-			s.run(exitFailed, "scope roll $ACTIVITY", "Nothing was paused")
-			s.run(exitDone, "scope pause $SKU --version 1")
-			s.run(exitFailed, "scope roll $ACTIVITY --reopen "+s.scope.SKUID, "stays PAUSED", "--abort")
+			s.run(exitFailed, "sale roll $ACTIVITY", "Nothing was paused")
+			s.run(exitDone, "sale pause $SKU --version 1")
+			s.run(exitFailed, "sale roll $ACTIVITY --reopen "+s.scope.SKUID, "stays PAUSED", "--abort")
 			s.run(exitDrift, repairAll)
 			s.run(exitDone, "task list", c.kind, c.cause)
 			s.run(exitDone, approveKind+c.kind, "applied")
-			s.run(exitDone, "scope roll $ACTIVITY")
+			s.run(exitDone, "sale roll $ACTIVITY")
 			s.wantStock(s.at(1, 0), "CLOSED", 8, 2)
 			s.wantStock(s.at(2, 0), "PREPARED", 8, 0)
 		})
@@ -103,7 +103,7 @@ func TestRecountWaitsForWhatIsNotIndexed(t *testing.T) {
 	s.reserve(s.scope, "rejected", reservation.StatusEnqueued, reservation.StatusRejected)
 	s.sql(`SELECT seckill.reject_reservation('rejected', 'no', $1)`, s.scope.Tag())
 	s.shift(s.scope, 1, 0)
-	s.run(exitDone, "scope pause $SKU --version 1")
+	s.run(exitDone, "sale pause $SKU --version 1")
 	s.run(exitDrift, repairAll)
 	expiry := reservation.DefaultKeyspace.Index(s.scope, reservation.ReservationExpiry)
 

@@ -53,7 +53,7 @@ func newOwnShopOn(t *testing.T, stack *devstack.Stack, buckets int) *ownShop {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.run(exitDone, fmt.Sprintf("scope create $SKU --version 1 --total %d --buckets %d --starts now --ends +1h", 10*buckets, buckets))
+	s.run(exitDone, fmt.Sprintf("sale create $SKU --version 1 --total %d --buckets %d --starts now --ends +1h", 10*buckets, buckets))
 	return s
 }
 

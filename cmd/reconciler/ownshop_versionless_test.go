@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/dev/devstack/stacktest"
 )
 
-const createSecond = "scope create $SKU --version 2 --total 10 --starts now --ends +1h"
+const createSecond = "sale create $SKU --version 2 --total 10 --starts now --ends +1h"
 
 func newVersionlessShop(t *testing.T) *ownShop {
 	t.Helper()
@@ -38,8 +38,8 @@ func TestVersionlessOrdersAreRestoredAfterARoll(t *testing.T) {
 	topic, group := stacktest.Topic(t, stacktest.Shared(t), 1)
 	s.env = append(s.env, "RECONCILER_ROCKETMQ_TOPIC="+topic, "RECONCILER_ROCKETMQ_CONSUMER_GROUP="+group)
 	s.buy(s.at(1, 0), "a", "b")
-	s.run(exitDone, "scope roll $ACTIVITY")
-	s.run(exitDone, "scope roll $ACTIVITY")
+	s.run(exitDone, "sale roll $ACTIVITY")
+	s.run(exitDone, "sale roll $ACTIVITY")
 	s.buy(s.at(2, 0), "c")
 	s.run(exitDone, "run --once --dry-run")
 	s.wantClaims("a:1 b:1 c:")

@@ -35,7 +35,7 @@ func TestRecountFromFindingToExitZero(t *testing.T) {
 	if err := a.store.ReportTasks(t.Context(), []reservation.TaskReport{report}); err != nil {
 		t.Fatal(err)
 	}
-	if out := run(exitDone, "task", "show", "1"); !strings.Contains(out, "scope pause") {
+	if out := run(exitDone, "task", "show", "1"); !strings.Contains(out, "sale pause") {
 		t.Fatalf("show says\n%s", out)
 	}
 	for status, args := range map[int][]string{exitDone: {"task", "show", "1"}, exitDrift: {"reconcile"}} {
@@ -44,16 +44,16 @@ func TestRecountFromFindingToExitZero(t *testing.T) {
 		}
 	}
 	approve := []string{"task", "approve", "--kind", "invariant_broken", "--scope", a.scope.Tag(), "--actor", "alice", "--reason", "hand edit", "--yes"}
-	if out := run(exitFailed, approve...); !strings.Contains(out, "scope pause") {
+	if out := run(exitFailed, approve...); !strings.Contains(out, "sale pause") {
 		t.Fatalf("while it sells:\n%s", out)
 	}
 	flags := []string{"--activity", a.scope.ActivityID, "--sku", a.scope.SKUID, "--version", "1"}
-	run(exitDone, append([]string{"scope", "pause"}, flags...)...)
+	run(exitDone, append([]string{"sale", "pause"}, flags...)...)
 	if out := run(exitDone, approve...); !strings.Contains(out, "applied") || !strings.Contains(out, "it is resolved") ||
-		!strings.Contains(out, "still paused. To sell again: `reconciler scope resume --activity "+a.scope.ActivityID) {
+		!strings.Contains(out, "still paused. To sell again: `reconciler sale resume --activity "+a.scope.ActivityID) {
 		t.Fatalf("approve says\n%s", out)
 	}
-	run(exitDone, append([]string{"scope", "resume"}, flags...)...)
+	run(exitDone, append([]string{"sale", "resume"}, flags...)...)
 	run(exitDone, "reconcile")
 	if got := a.reserved(); got != "2" {
 		t.Errorf("%s units are reserved", got)

@@ -21,7 +21,7 @@ func TestReportSale(t *testing.T) {
 	s.buy(s.scope, "ann", "bob")
 	s.reserve(s.scope, "rob", reservation.StatusEnqueued, reservation.StatusRejected)
 	s.sql(`SELECT seckill.reject_reservation('rob', 'risk_control')`)
-	s.run(exitDone, "scope close $SKU --version 1 --reason over")
+	s.run(exitDone, "sale close $SKU --version 1 --reason over")
 	s.run(exitDone, "report sale $ACTIVITY", "2 of 10 units are sold", "Redis and PostgreSQL, now")
 	s.run(exitDone, "run --once")
 

@@ -17,7 +17,7 @@ func TestOnlyALoweredLimitDelaysRestores(t *testing.T) {
 	s.inRedis("hset", reservation.DefaultKeyspace.Reservation(s.sale, "zoe"), "order_id", "o-zoe") // or filling it in would be one of the repairs
 
 	lost := config.Default().Reconcile.MaxRepairs + 10
-	s.run(exitDone, "scope supply $SKU --version 1 --add 2000 --reason more")
+	s.run(exitDone, "sale supply $SKU --version 1 --add 2000 --reason more")
 	s.sql(`WITH counted AS (UPDATE shop.stock SET sold = sold + $3::int)
 		INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
 		SELECT n, n, n, $1, $2, 1, 0, n FROM generate_series(1, $3::int) AS n`, s.sale.ActivityID, s.sale.SKUID, lost)

@@ -45,6 +45,7 @@ evidence or an unreachable dependency, 4 another run holds the lock.`)
 	root.Example = "  reconciler status\n  reconciler --config /etc/reconciler/config.yaml migrate status"
 	root.Version = readBuild().String() // --version
 	root.SetVersionTemplate("{{.Version}}\n")
+	showSwitchesPlainly(root)
 	wrapHelp(root, tabular.TerminalWidth(a.stdout))
 	root.SilenceErrors = true
 	root.SilenceUsage = true

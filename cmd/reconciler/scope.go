@@ -19,13 +19,13 @@ import (
 )
 
 func newScope(a *app) *cobra.Command {
-	cmd := group("scope", "Create, list, pause and end sales (also: reconciler sale)",
+	cmd := group("sale", "Create, list, pause and end sales",
 		`A sale is one version of one SKU in an activity. Its stock is held in one or more buckets,
-and a scope is a bucket's id. "reconciler sale" is an alias of this command.`,
+and a scope is a bucket's id.`,
 		newScopeCreate(a), newScopeReplace(a), newScopeImport(a), newScopeList(a), newScopeShow(a),
 		newScopePause(a), newScopeResume(a), newScopeClose(a), newScopeReschedule(a), newScopeRoll(a),
 		newScopeSupply(a), newScopeHold(a), newScopeUnhold(a), newScopePlaceOrders(a))
-	cmd.Aliases, cmd.Example = []string{"sale"}, "  reconciler scope list --activity 10001"
+	cmd.Aliases, cmd.Example = []string{"scope"}, "  reconciler sale list --activity 10001"
 	return cmd
 }
 
@@ -90,7 +90,7 @@ func (s *selector) explain(ctx context.Context, store *pgstore.Store, err error)
 	case errors.Is(err, pgstore.ErrNotFound) && len(s.choice().SKUs) <= 1:
 		return cmp.Or(checkRegistered(ctx, store, s.filter().Selection), err)
 	case errors.Is(err, sales.ErrWhichVersion):
-		return fmt.Errorf("%w\nsee reconciler scope list --activity %s, and add --version", err, s.activity)
+		return fmt.Errorf("%w\nsee reconciler sale list --activity %s, and add --version", err, s.activity)
 	default:
 		return err
 	}
@@ -132,8 +132,8 @@ func newScopeList(a *app) *cobra.Command {
   writes refused      Redis rejects reservations
   unknown             Redis did not respond
   damaged             keys are missing, or the counters are inconsistent`,
-		Example: `  reconciler scope list
-  reconciler scope list --activity 10001 --output json`,
+		Example: `  reconciler sale list
+  reconciler sale list --activity 10001 --output json`,
 		Args: args(),
 	}
 	chosen := selectorFlags(cmd, false)
@@ -197,8 +197,8 @@ func newScopeHold(a *app) *cobra.Command {
 		Short: "Stop the daemon from changing a bucket",
 		Long: `Workers change nothing in a held bucket, so its stuck reservations stay stuck. The sale
 itself continues.`,
-		Example: `  reconciler scope hold --activity 10001 --sku 88001 --version 7 --reason "stock recount"
-  reconciler scope hold --activity 10001 --sku 88001 --version 7 --bucket 0`,
+		Example: `  reconciler sale hold --activity 10001 --sku 88001 --version 7 --reason "stock recount"
+  reconciler sale hold --activity 10001 --sku 88001 --version 7 --bucket 0`,
 		Args: args(),
 	}
 	return scopeChange(a, cmd, pgstore.Registry.HoldScopes)
@@ -208,7 +208,7 @@ func newScopeUnhold(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "unhold",
 		Short:   "Let the daemon change a held bucket again",
-		Example: "  reconciler scope unhold --activity 10001 --sku 88001 --version 7",
+		Example: "  reconciler sale unhold --activity 10001 --sku 88001 --version 7",
 		Args:    args(),
 	}
 	return scopeChange(a, cmd, pgstore.Registry.UnholdScopes)

@@ -76,7 +76,7 @@ func TestAnOperatorIsAskedBeforeASaleIsCutShort(t *testing.T) {
 		"close" + sale: "stay unsold: 10", "roll" + activity: "to version 2", "reschedule --ends +10m" + sale: "--longer-by 1h",
 		"create" + sale + " --version 2 --total 10 --starts now --ends +1h": "ends the current one permanently",
 	} {
-		x := s.onTerminal(strings.Fields("scope " + line)...)
+		x := s.onTerminal(strings.Fields("sale " + line)...)
 		x.awaits("Continue? [y/N]")
 		if x.types("n\n"); x.exits() != exitFailed || !strings.Contains(x.screen(), shows) || x.stdout.Len() > 0 {
 			t.Errorf("%s:\n%s%s", line, x.screen(), &x.stdout)
@@ -85,7 +85,7 @@ func TestAnOperatorIsAskedBeforeASaleIsCutShort(t *testing.T) {
 	s.wantSale("on_sale")
 	s.wantEnd(s.at(1, 0), end)
 	for _, line := range []string{"pause" + activity, "reschedule --longer-by 1h" + sale, "reschedule --ends +10m --force" + sale, "close --yes" + sale} {
-		x := s.onTerminal(strings.Fields("scope " + line)...)
+		x := s.onTerminal(strings.Fields("sale " + line)...)
 		if x.types("n\n"); x.exits() != exitDone {
 			t.Errorf("%s:\n%s", line, x.screen())
 		}

@@ -32,7 +32,7 @@ func newScopeCreate(a *app) *cobra.Command {
 activity's current version. Rerunning with the same values completes an interrupted run,
 and otherwise changes nothing: it never refills a bucket or moves the times. It fails if
 a value differs, or if the sale has ended or is closed. To change a campaign before it
-starts, use "scope replace".
+starts, use "sale replace".
 
 To add a SKU to a campaign, give it the current version. The daemon restores the
 current_version key if Redis loses it. Nothing is written if a bucket of a listed SKU is
@@ -66,11 +66,11 @@ and --units-column, or name them SKU and Units. If a row is invalid or the colum
 ambiguous, nothing is created. Loading a list again never removes a SKU.
 
 Use one bucket unless measurements show that a single Redis slot is the bottleneck.`,
-		Example: `  reconciler scope create --activity 10001 --sku 88001 --version 7 --total 10000 --starts now --ends +1h
-  reconciler scope create --activity 10001 --sku 88001 --version 8 --total 10000 --buckets 4 \
+		Example: `  reconciler sale create --activity 10001 --sku 88001 --version 7 --total 10000 --starts now --ends +1h
+  reconciler sale create --activity 10001 --sku 88001 --version 8 --total 10000 --buckets 4 \
       --starts 2026-11-11T00:00:00Z --ends 2026-11-11T02:00:00Z --retention 168h
-  reconciler scope create --file sale.yaml --dry-run
-  reconciler scope create --file skus.csv --activity 10001 --version 7 --starts now --ends +1h`,
+  reconciler sale create --file sale.yaml --dry-run
+  reconciler sale create --file skus.csv --activity 10001 --version 7 --starts now --ends +1h`,
 		Args: cobra.MatchAll(args(), requireCreationFlags),
 	}
 	addCreation(a, cmd, "activity `version`; it may be omitted only while the activity has no other", (*sales.Manager).Create)
@@ -83,7 +83,7 @@ func newScopeReplace(a *app) *cobra.Command {
 		Use:   "replace",
 		Short: "Replace a campaign that has not started",
 		Long: `Gives a campaign a new list: other units or times, and SKUs added, removed or put back.
-It takes the flags and files of "scope create". The list is the whole campaign, so a SKU
+It takes the flags and files of "sale create". The list is the whole campaign, so a SKU
 that it lacks is removed. --version names the version to replace; the list becomes the
 next one, and the old one is closed. Pauses and holds carry over.
 
@@ -94,13 +94,13 @@ new version its rows if your stock table has one per version, and add it to any 
 catalog of your gateways.
 
 An interrupted run leaves the campaign paused. Rerunning completes it, also after the
-start, and "scope resume" calls it off. A version that was called off stays registered as
+start, and "sale resume" calls it off. A version that was called off stays registered as
 closed. A stock view with one row per SKU then shows the row under that version, so the
 selling one's stock is not compared until you replace or roll the campaign. If a Redis
 failover loses the new version, rebuild it like any lost sale.`,
-		Example: `  reconciler scope replace --file skus.csv --activity 10001 --version 1 \
+		Example: `  reconciler sale replace --file skus.csv --activity 10001 --version 1 \
       --starts 2026-11-18T00:00:00Z --ends 2026-11-18T02:00:00Z --dry-run
-  reconciler scope replace --file sale.yaml`,
+  reconciler sale replace --file sale.yaml`,
 		Args: cobra.MatchAll(args(), requireCreationFlags),
 	}
 	addCreation(a, cmd, "the `version` to replace", (*sales.Manager).Replace)

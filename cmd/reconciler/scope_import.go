@@ -41,9 +41,9 @@ those that Redis assigns to another PostgreSQL server, unless you pass --force.
 
 With --all it registers every sale that has an order in this database, or that Redis
 assigns to it. Other sales are only listed, because they may belong to another environment.`,
-		Example: `  reconciler scope import --activity 10001 --sku 88001 --version 7
-  reconciler scope import --activity 10001
-  reconciler scope import --all`,
+		Example: `  reconciler sale import --activity 10001 --sku 88001 --version 7
+  reconciler sale import --activity 10001
+  reconciler sale import --all`,
 		Args: args(),
 	}
 	i := &importing{sel: selectorFlags(cmd, false), by: actFlags(cmd), out: outputFlag(a, cmd)}
@@ -74,7 +74,7 @@ assigns to it. Other sales are only listed, because they may belong to another e
 	return cmd
 }
 
-// importAll is `scope import --all` for other commands.
+// importAll is `sale import --all` for other commands.
 func (a *app) importAll(ctx context.Context, svc *services.Services, out *result, actor string) error {
 	everything := &importing{sel: &selector{flags: &pflag.FlagSet{}}, all: true, quiet: true, by: &act{actor: actor}, out: out}
 	return everything.searchAndImport(ctx, a, svc)

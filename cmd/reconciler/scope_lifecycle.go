@@ -26,8 +26,8 @@ func newScopeShow(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show",
 		Short: "Show live counters for a sale or a whole activity",
-		Example: `  reconciler scope show --activity 10001
-  reconciler scope show --activity 10001 --sku 88001 --version 7`,
+		Example: `  reconciler sale show --activity 10001
+  reconciler sale show --activity 10001 --sku 88001 --version 7`,
 		Args: args(),
 	}
 	sel := selectorFlags(cmd, false).orWholeActivity(cmd)
@@ -52,8 +52,8 @@ func newScopePause(a *app) *cobra.Command {
 recovered. The command never prompts. Without --sku it pauses every SKU that can be paused
 and lists the others. If a Redis node is down, it pauses what it can reach, lists the
 rest, and exits with 3. If Redis has lost a sale, the pause keeps its rebuild from opening it.`,
-		Example: `  reconciler scope pause --activity 10001 --reason "wrong prices"
-  reconciler scope pause --activity 10001 --sku 88001 --version 7 --reason "wrong price"`,
+		Example: `  reconciler sale pause --activity 10001 --reason "wrong prices"
+  reconciler sale pause --activity 10001 --sku 88001 --version 7 --reason "wrong price"`,
 		Args: args(),
 	}
 
@@ -76,8 +76,8 @@ resume a sale that a roll paused, pass both --sku and --version. This aborts its
 With one --sku and --version, it changes nothing while a bucket is unreachable: select the
 others with --bucket. If it skips a lost bucket, it resumes the others and exits with 1,
 where the API answers 200. Run it again after the rebuild, which keeps that bucket's pause.`,
-		Example: `  reconciler scope resume --activity 10001
-  reconciler scope resume --activity 10001 --sku 88001 --version 7`,
+		Example: `  reconciler sale resume --activity 10001
+  reconciler sale resume --activity 10001 --sku 88001 --version 7`,
 		Args: args(),
 	}
 
@@ -105,9 +105,9 @@ is unreachable: select the others with --bucket.
 
 On a terminal it prompts before closing a running sale. For several SKUs it always needs
 confirmation, so scripts must pass --yes.`,
-		Example: `  reconciler scope close --activity 10001 --sku 88001 --version 7
-  reconciler scope close --activity 10001 --dry-run
-  reconciler scope close --activity 10001 --lost --yes --reason "the node is gone"`,
+		Example: `  reconciler sale close --activity 10001 --sku 88001 --version 7
+  reconciler sale close --activity 10001 --dry-run
+  reconciler sale close --activity 10001 --lost --yes --reason "the node is gone"`,
 		Args: args(),
 	}
 
@@ -415,9 +415,9 @@ that are closed or lost, or that have ended while others are still on sale.
 
 With no times given, it rewrites the registered schedule to Redis. Use this after a crash
 or failover.`,
-		Example: `  reconciler scope reschedule --activity 10001 --longer-by 1h --reason "one more hour"
-  reconciler scope reschedule --activity 10001 --sku 88001 --version 7 --ends +2h --dry-run
-  reconciler scope reschedule --activity 10001 --sku 88001 --ends now --reason "ended early"`,
+		Example: `  reconciler sale reschedule --activity 10001 --longer-by 1h --reason "one more hour"
+  reconciler sale reschedule --activity 10001 --sku 88001 --version 7 --ends +2h --dry-run
+  reconciler sale reschedule --activity 10001 --sku 88001 --ends now --reason "ended early"`,
 		Args: args(),
 	}
 	r := &rescheduling{

@@ -24,7 +24,7 @@ func newScopePlaceOrders(a *app) *cobra.Command {
 it. Orders whose version the daemon can work out stay as they are.
 
 This cannot be undone, and a wrong version can put sold units on sale again.`,
-		Example: `  reconciler scope place-orders --activity 10001 --version 2 --dry-run`,
+		Example: `  reconciler sale place-orders --activity 10001 --version 2 --dry-run`,
 		Args:    args(),
 	}
 

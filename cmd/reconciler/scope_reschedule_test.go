@@ -30,18 +30,18 @@ func inHours(n int) (at time.Time, flag string) {
 func TestASaleIsRescheduledInPlace(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 2)
-	const reschedule = "scope reschedule $SKU --version 1 "
+	const reschedule = "sale reschedule $SKU --version 1 "
 	evening, flag := inHours(9)
 	s.run(exitDone, reschedule+"--starts +2h --ends "+flag)
 	s.wantSale("not_started", "not_started")
 	s.run(exitDone, reschedule+"--starts now")
 	s.buy(s.at(1, 0), "ann")
 	s.run(exitDone, reschedule+"--ends +20h --dry-run", "in 20h", "nothing was changed")
-	s.run(exitFailed, reschedule+"--starts +1h", "has buyers", "scope pause")
-	s.run(exitFailed, reschedule+"--ends +150h", "at most", "scope roll")
+	s.run(exitFailed, reschedule+"--starts +1h", "has buyers", "sale pause")
+	s.run(exitFailed, reschedule+"--ends +150h", "at most", "sale roll")
 	s.run(exitFailed, reschedule+"--ends 2020-11-11T00:00:00Z", "is not after the start")
-	s.run(exitFailed, "scope reschedule $SKU --version 3 --ends +1h", "there is version 1")
-	s.run(exitDone, "scope create $SKU --version 1 --total 20 --buckets 2 --starts now --ends +1h") // a repeated script
+	s.run(exitFailed, "sale reschedule $SKU --version 3 --ends +1h", "there is version 1")
+	s.run(exitDone, "sale create $SKU --version 1 --total 20 --buckets 2 --starts now --ends +1h") // a repeated script
 	s.wantEnd(s.at(1, 0), evening)
 	s.run(exitDone, "reconcile")
 
@@ -55,10 +55,10 @@ func TestASaleIsRescheduledInPlace(t *testing.T) {
 	s.wantSale("ended", "ended")
 	s.run(exitDone, reschedule+"--ends +1h")
 	s.wantSale("on_sale", "on_sale")
-	s.run(exitDone, "scope roll $ACTIVITY --prepare")
+	s.run(exitDone, "sale roll $ACTIVITY --prepare")
 	s.run(exitFailed, reschedule+"--ends +2h", "reschedule version 2")
-	s.run(exitDone, "scope close $SKU --version 2")
-	s.run(exitFailed, "scope reschedule $SKU --version 2 --ends +2h", "permanently closed")
+	s.run(exitDone, "sale close $SKU --version 2")
+	s.run(exitFailed, "sale reschedule $SKU --version 2 --ends +2h", "permanently closed")
 }
 
 func TestAFailoverOfARescheduledImportIsNotTakenForItsOwner(t *testing.T) {
@@ -66,12 +66,12 @@ func TestAFailoverOfARescheduledImportIsNotTakenForItsOwner(t *testing.T) {
 	s := newRunningToolShop(t)
 	s.open(s.version(7), 2)
 	s.sellTo(s.version(7), 2, "ann")
-	s.run(exitDone, "scope import $SKU --version 7")
-	s.run(exitDone, "scope reschedule $SKU --version 7 --ends +10m")
+	s.run(exitDone, "sale import $SKU --version 7")
+	s.run(exitDone, "sale reschedule $SKU --version 7 --ends +10m")
 	s.setMeta("ends_at_ms", s.retention.Add(-time.Hour).UnixMilli(), 0, 1)
 	s.program("run", "--once")
 	s.run(exitDrift, "reconcile", "was rescheduled")
-	s.run(exitDone, "scope reschedule $SKU --version 7")
+	s.run(exitDone, "sale reschedule $SKU --version 7")
 	s.run(exitDone, "reconcile")
 }
 
@@ -80,29 +80,29 @@ func TestARollSaysWhoseTimesChange(t *testing.T) {
 	s := newOwnShop(t, 1)
 	noon, noonFlag := inHours(2)
 	late, lateFlag := inHours(10)
-	s.run(exitDone, "scope reschedule $SKU --version 1 --ends "+noonFlag)
-	s.run(exitDone, "scope create $ACTIVITY --sku evening --version 1 --total 10 --starts +6h --ends +8h")
-	s.run(exitFailed, "scope roll $ACTIVITY --sku evenign --ends "+lateFlag, `no SKU "evenign"`)
-	s.run(exitDone, "scope roll $ACTIVITY --sku evening --ends "+lateFlag, "SKU evening will sell from")
-	s.run(exitDone, "scope roll $ACTIVITY")
+	s.run(exitDone, "sale reschedule $SKU --version 1 --ends "+noonFlag)
+	s.run(exitDone, "sale create $ACTIVITY --sku evening --version 1 --total 10 --starts +6h --ends +8h")
+	s.run(exitFailed, "sale roll $ACTIVITY --sku evenign --ends "+lateFlag, `no SKU "evenign"`)
+	s.run(exitDone, "sale roll $ACTIVITY --sku evening --ends "+lateFlag, "SKU evening will sell from")
+	s.run(exitDone, "sale roll $ACTIVITY")
 	evening := s.at(2, 0)
 	s.wantEnd(evening, noon)
 	evening.SKUID = "evening"
 	s.wantEnd(evening, late)
-	s.run(exitDone, "scope roll $ACTIVITY --version 3 --ends "+lateFlag, "SKU "+s.scope.SKUID+" will sell from", "would all get the same")
+	s.run(exitDone, "sale roll $ACTIVITY --version 3 --ends "+lateFlag, "SKU "+s.scope.SKUID+" will sell from", "would all get the same")
 }
 
 func TestANewVersionDoesNotHideOtherSKUs(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 1)
-	const bread = "scope create $ACTIVITY --sku bread --total 10 --starts now --ends +1h "
+	const bread = "sale create $ACTIVITY --sku bread --total 10 --starts now --ends +1h "
 	s.run(exitFailed, bread+"--version 2", "nobody could buy SKU "+s.scope.SKUID+" (on sale)")
-	s.run(exitDone, "scope reschedule $SKU --version 1 --starts +6h --ends +8h")
+	s.run(exitDone, "sale reschedule $SKU --version 1 --starts +6h --ends +8h")
 	s.run(exitDone, bread+"--version 1")
 	s.run(exitFailed, bread+"--version 2", "(not started)", "--force")
 
 	// A script that replaces a running sale SKU by SKU is only warned.
-	s.run(exitDone, "scope reschedule $SKU --version 1 --starts now")
+	s.run(exitDone, "sale reschedule $SKU --version 1 --starts now")
 	s.run(exitDone, bread+"--version 2", "warning: gateways would look")
-	s.run(exitDone, "scope create $SKU --version 2 --total 10 --starts now --ends +1h")
+	s.run(exitDone, "sale create $SKU --version 2 --total 10 --starts now --ends +1h")
 }

@@ -25,7 +25,7 @@ import (
 const rollHelp = `Closes the current version of every SKU in the activity and opens a new one with the
 remaining units. Use it to change the number of buckets or the retention. Sold units stay
 with the old version, whose stuck reservations are still recovered. New times apply to
-every SKU unless you set --sku. To change only the times, use "scope reschedule", which
+every SKU unless you set --sku. To change only the times, use "sale reschedule", which
 needs no new version.
 
 While the sale continues, the roll waits for old reservations that are not queued and
@@ -56,9 +56,9 @@ func newScopeRoll(a *app) *cobra.Command {
 		Use:   "roll",
 		Short: "Move an activity's remaining stock to a new version",
 		Long:  rollHelp,
-		Example: `  reconciler scope roll --activity 10001 --sku 88001 --ends +240h --reason "ten more days"
-  reconciler scope roll --activity 10001 --buckets 8 --dry-run
-  reconciler scope roll --activity 10001 --prepare --wait 30m`,
+		Example: `  reconciler sale roll --activity 10001 --sku 88001 --ends +240h --reason "ten more days"
+  reconciler sale roll --activity 10001 --buckets 8 --dry-run
+  reconciler sale roll --activity 10001 --prepare --wait 30m`,
 		Args: args(),
 	}
 	var r sales.Roll

@@ -18,7 +18,7 @@ func TestARollOffersNoUnitsThatTheSaleNeverHad(t *testing.T) {
 
 	s := newTroubledShop(t, 1)
 	s.sql(`UPDATE shop.stock SET total = 1000`)
-	s.run(exitDone, "scope roll $ACTIVITY")
+	s.run(exitDone, "sale roll $ACTIVITY")
 	s.wantStock(s.at(2, 0), "ACTIVE", 9, 0)
 }
 
@@ -37,7 +37,7 @@ func TestDoctorAndARollNameAWrongIndexOnBuyers(t *testing.T) {
 			t.Errorf("no note or warning says %q:\n%s", want, stdout)
 		}
 	}
-	s.run(exitDone, "scope roll $ACTIVITY --dry-run", "one_each includes the version")
+	s.run(exitDone, "sale roll $ACTIVITY --dry-run", "one_each includes the version")
 }
 
 func TestARollDropsNoQueuedBuyer(t *testing.T) {
@@ -46,9 +46,9 @@ func TestARollDropsNoQueuedBuyer(t *testing.T) {
 	s := newTroubledShop(t, 1)
 	saletest.NewPurchase(s.sale, "ann", "click").Reserve(t, saletest.Scripts(t, s.redis), time.Hour, reservation.StatusEnqueued)
 
-	s.run(exitIncomplete, "scope roll $ACTIVITY --wait 1ms", "still undecided", "--abort")
+	s.run(exitIncomplete, "sale roll $ACTIVITY --wait 1ms", "still undecided", "--abort")
 	s.wantStock(s.sale, "PAUSED", 8, 2)
-	s.run(exitDone, "scope roll $ACTIVITY --abort")
+	s.run(exitDone, "sale roll $ACTIVITY --abort")
 	s.wantStock(s.sale, "ACTIVE", 8, 2)
 }
 
@@ -58,9 +58,9 @@ func TestABrokenOffRollIsShownUntilItsSuggestedCommandFinishesIt(t *testing.T) {
 	s.sql(`CREATE FUNCTION public.fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'timeout'; END $$;
 		CREATE CONSTRAINT TRIGGER fail AFTER UPDATE ON shop.stock INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION public.fail()`)
 	_, ends := inHours(5)
-	finish := s.suggestion("scope roll --activity " + s.sale.ActivityID + " --ends " + ends)
+	finish := s.suggestion("sale roll --activity " + s.sale.ActivityID + " --ends " + ends)
 	s.run(exitDone, "status --output json", "unfinished roll")
-	s.run(exitFailed, "scope roll $ACTIVITY --abort", finish)
+	s.run(exitFailed, "sale roll $ACTIVITY --abort", finish)
 	s.sql(`DROP FUNCTION public.fail CASCADE`)
 	for range 2 { // two operators may follow the same notification
 		s.run(exitDone, finish)
@@ -88,8 +88,8 @@ func TestASuggestedRollCarriesEverythingThatWasAskedFor(t *testing.T) {
 	s, more := newCampaign(t, 1)
 	own, other := s.at(1, 0), more[0]
 	follow := func(flags string) {
-		s.run(exitDone, s.suggestion("scope reschedule --yes --activity "+own.ActivityID+" "+flags))
-		s.run(exitDone, "scope roll $ACTIVITY")
+		s.run(exitDone, s.suggestion("sale reschedule --yes --activity "+own.ActivityID+" "+flags))
+		s.run(exitDone, "sale roll $ACTIVITY")
 		s.sql(`UPDATE seckill.scope_allocation SET current_since = current_since - interval '1 hour'`)
 		own.Version++
 		other.Version++

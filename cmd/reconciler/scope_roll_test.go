@@ -12,10 +12,10 @@ func TestARollIsRefusedBeforeAnybodyIsPaused(t *testing.T) {
 	s := newTroubledShop(t, 1)
 	s.useOwnStockTable()
 	s.changeOwner()
-	s.run(exitFailed, "scope roll $ACTIVITY", "Nothing was paused")
+	s.run(exitFailed, "sale roll $ACTIVITY", "Nothing was paused")
 	s.wantStock(s.sale, "ACTIVE", 9, 1)
 
 	s.sql(`UPDATE shop.orders SET user_id = 'zoe'; UPDATE shop.stock SET total = 5`) // a low total is no obstacle
-	s.run(exitDone, "scope roll $ACTIVITY")
+	s.run(exitDone, "sale roll $ACTIVITY")
 	s.wantStock(s.sale, "CLOSED", 9, 1)
 }

@@ -44,9 +44,9 @@ twice. For a second adjustment of the same size, use a different --reason or --i
 
 Exit status: 0 done; 1 refused, or fewer units were withdrawn than requested; 3 a
 dependency is unreachable, or the adjustment has not finished yet.`,
-		Example: `  reconciler scope supply --activity 10001 --sku 88001 --version 7 --add 500 --reason "delivery 4711"
-  reconciler scope supply --activity 10001 --sku 88001 --version 7 --withdraw 200 --reason "water damage" --dry-run
-  reconciler scope supply --activity 10001 --sku 88001 --version 7 --follow --reason "the warehouse has counted"`,
+		Example: `  reconciler sale supply --activity 10001 --sku 88001 --version 7 --add 500 --reason "delivery 4711"
+  reconciler sale supply --activity 10001 --sku 88001 --version 7 --withdraw 200 --reason "water damage" --dry-run
+  reconciler sale supply --activity 10001 --sku 88001 --version 7 --follow --reason "the warehouse has counted"`,
 		Args: args(),
 	}
 	var s sales.Adjustment

@@ -10,12 +10,12 @@ import (
 func TestStatusNamesWhatARollHasLeftAndTheCommandThatSellsIt(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
-	s.run(exitDone, "scope roll $ACTIVITY")
+	s.run(exitDone, "sale roll $ACTIVITY")
 	s.cancel("zoe")
 	advised := func() (commands []string) {
 		_, stdout, _ := s.program("status")
 		for _, command := range commandsOf(stdout) {
-			if strings.HasPrefix(command, "reconciler scope supply") {
+			if strings.HasPrefix(command, "reconciler sale supply") {
 				commands = append(commands, command)
 			}
 		}
@@ -31,7 +31,7 @@ func TestStatusNamesWhatARollHasLeftAndTheCommandThatSellsIt(t *testing.T) {
 func TestAdjustmentFollowsTheShop(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 1)
-	const follow = "scope supply $SKU --version 1 --follow --reason counted"
+	const follow = "sale supply $SKU --version 1 --follow --reason counted"
 	s.sql(`UPDATE shop.stock SET total = 4`)
 	s.run(exitFailed, follow+" --add 1", "calculates the units and buckets")
 	s.run(exitDone, follow+" --dry-run", "would have 4 units, of which 3 are available")

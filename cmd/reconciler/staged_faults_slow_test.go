@@ -58,11 +58,11 @@ var stagedFaults = []stagedFault{
 			s.redis.HSet(s.t.Context(), reservation.DefaultKeyspace.Meta(s.at(1, 0)), "state", "PAUSED")
 			s.sql(`UPDATE seckill.scope SET state = 'PAUSED'`) // a difference would be another fault, state_regressed
 		},
-		selling: stopped, risk: unsold, cause: "The sale is paused", next: "reconciler scope resume $SKU --version 1",
+		selling: stopped, risk: unsold, cause: "The sale is paused", next: "reconciler sale resume $SKU --version 1",
 	},
 	{
 		name: "stock edited by hand", stage: func(s *ownShop) { s.shift(s.at(1, 0), 5, 0) },
-		selling: stopped, risk: unsold, cause: "add up", next: "reconciler scope pause $SKU --version 1",
+		selling: stopped, risk: unsold, cause: "add up", next: "reconciler sale pause $SKU --version 1",
 	},
 	{
 		name: "keys lost", stage: func(s *ownShop) {
@@ -72,9 +72,9 @@ var stagedFaults = []stagedFault{
 	},
 	{
 		name: "replaced too early", stage: func(s *ownShop) {
-			s.run(exitDone, "scope create $SKU --version 2 --total 10 --starts +8h --ends +9h --force")
+			s.run(exitDone, "sale create $SKU --version 2 --total 10 --starts +8h --ends +9h --force")
 		},
-		selling: stopped, risk: unsold, cause: "version 2", next: "reconciler scope list", linked: true,
+		selling: stopped, risk: unsold, cause: "version 2", next: "reconciler sale list", linked: true,
 	},
 	{
 		name: "sold unit released", stage: func(s *ownShop) {

@@ -21,7 +21,7 @@ func TestStatusNamesTheFirstSaleWithinADayThatIsNotReady(t *testing.T) {
 	slot := func(hour int) string { return fmt.Sprint(s.scope.ActivityID, "h", hour) }
 
 	for _, hour := range []int{1, 5, 9, 30} {
-		s.run(exitDone, fmt.Sprintf("scope create --activity %s --sku tv --version 1 --total 10 --starts +%dh --ends +%dh", slot(hour), hour, hour+1))
+		s.run(exitDone, fmt.Sprintf("sale create --activity %s --sku tv --version 1 --total 10 --starts +%dh --ends +%dh", slot(hour), hour, hour+1))
 	}
 
 	for _, step := range []struct{ loses, named int }{{30, 0}, {9, 9}, {5, 5}, {1, 1}} {
@@ -58,7 +58,7 @@ func TestCreateWarnsOnceOfManySKUsAndSaysWhenTheyStart(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	status, _, stderr := s.program("scope", "create", "--file", list, "--activity", s.scope.ActivityID+"n", "--version", "1",
+	status, _, stderr := s.program("sale", "create", "--file", list, "--activity", s.scope.ActivityID+"n", "--version", "1",
 		"--starts", "+48h", "--ends", "+49h", "--retention", "1h")
 	if status != exitDone || strings.Count(stderr, "warning:") != 2 {
 		t.Errorf("status %d, want one warning of the rows and one of the retention:\n%s", status, stderr)

@@ -22,7 +22,7 @@ func TestStatusSaysHowToSellAUnitCancelledAfterTheEnd(t *testing.T) {
 	}
 
 	s.buy(s.scope, strings.Fields("u0 u1 u2 u3 u4 u5 u6 u7 u8 u9")...)
-	s.run(exitDone, "scope reschedule $SKU --version 1 --ends now --reason over")
+	s.run(exitDone, "sale reschedule $SKU --version 1 --ends now --reason over")
 	s.sql(`UPDATE public.sales SET active = false WHERE rid = 'u0'`)
 	s.run(exitDone, "reconcile")
 

@@ -20,7 +20,7 @@ func TestOneApprovalReleasesTheDeclinedBuyersOfAllActivities(t *testing.T) {
 	for _, user := range buyers(activities) {
 		s.scope.ActivityID = prefix + user
 		s.sale = s.at(1, 0)
-		s.run(exitDone, "scope create $SKU --version 1 --total 10 --buckets 1 --starts now --ends +1h")
+		s.run(exitDone, "sale create $SKU --version 1 --total 10 --buckets 1 --starts now --ends +1h")
 		s.sell("before-" + user)
 		s.dropMessages([]string{user})
 		sales[user] = s.sale

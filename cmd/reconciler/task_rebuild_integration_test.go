@@ -12,7 +12,7 @@ import (
 func TestOneCommandRebuildsAnActivity(t *testing.T) {
 	t.Parallel()
 	s := newTroubledShop(t, 2)
-	s.run(exitDone, "scope create $ACTIVITY --sku other --version 1 --total 10 --starts now --ends +1h")
+	s.run(exitDone, "sale create $ACTIVITY --sku other --version 1 --total 10 --starts now --ends +1h")
 	s.reserve(s.sale, "ann", reservation.StatusEnqueued)
 	s.send(s.route.topic, "reservation_id", "ann")
 	s.loseActivity()
@@ -62,7 +62,7 @@ func TestStatusFollowsTheRebuildOfAnImportedSale(t *testing.T) {
 	s.sql(`ALTER TABLE seckill.audit_log DROP CONSTRAINT interrupt`)
 	s.run(exitDone, rebuildCommand+" --yes", "current_version")
 	statusSays("waits for the shop to resume it")
-	s.run(exitDone, "scope resume $ACTIVITY --version 1")
+	s.run(exitDone, "sale resume $ACTIVITY --version 1")
 	s.wantStock(s.sale, "ACTIVE", 9, 1)
 }
 

@@ -29,7 +29,7 @@ func TestARebuildGetsPastMessagesThatAreNoOrders(t *testing.T) {
 
 	s.send(s.route.topic, "reservation_id", "ann") // without the tag, but with an order's key
 	s.loseActivity()
-	s.run(exitDone, "scope pause $ACTIVITY --reason price", "a rebuild will not open them")
+	s.run(exitDone, "sale pause $ACTIVITY --reason price", "a rebuild will not open them")
 	s.run(exitFailed, "task approve --kind config_missing --reason flushed --yes --ignore-backlog", "--activity")
 	s.run(exitDone, rebuildCommand+" --yes --ignore-backlog", "Rebuilt and verified 1 of 1")
 	s.wantStock(s.sale, "PAUSED", 9, 1)

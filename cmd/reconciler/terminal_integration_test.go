@@ -46,7 +46,7 @@ func TestCommandsFitATerminal(t *testing.T) {
 	s := newTroubledShop(t, 2)
 	s.orderAfterRelease()
 	s.reserve(s.at(1, 0), "bea", reservation.StatusEnqueued)
-	s.run(exitDone, "scope supply $SKU --version 1 --add 2 --reason delivery")
+	s.run(exitDone, "sale supply $SKU --version 1 --add 2 --reason delivery")
 	s.run(exitDrift, "reconcile --deep $ACTIVITY")
 	s.sql(`INSERT INTO seckill.manual_task (kind, scope, cause, count) VALUES ('order_after_release', $1, 'RELEASED/ORDER', 1)`, s.sale.Tag())
 
@@ -55,8 +55,8 @@ func TestCommandsFitATerminal(t *testing.T) {
 
 	for _, line := range []string{
 		"status --all", "status --lang zh-Hans", "show user zoe", "show user bea", "doctor", "config show", "mode show",
-		"scope list", "scope show $ACTIVITY", "scope close $ACTIVITY --dry-run", "scope roll $ACTIVITY --dry-run",
-		"scope create $SKU --version 2 --total 5 --starts +1h --ends +2h --dry-run", "scope supply --add 1",
+		"sale list", "sale show $ACTIVITY", "sale close $ACTIVITY --dry-run", "sale roll $ACTIVITY --dry-run",
+		"sale create $SKU --version 2 --total 5 --starts +1h --ends +2h --dry-run", "sale supply --add 1",
 		"task list", "task show 1", "audit list", "job list", "transfer list", "rebalance --plan",
 		"report list", "report show latest", "report sale $ACTIVITY", "report sale $ACTIVITY --released",
 		"migrate status", "postgres show", "broker list", "purge --plan",
@@ -108,9 +108,9 @@ func TestAnAdjustmentWithoutAVersionNamesTheCurrentOne(t *testing.T) {
 	t.Parallel()
 
 	s := newTroubledShop(t, 1)
-	s.run(exitDone, "scope roll $ACTIVITY")
+	s.run(exitDone, "sale roll $ACTIVITY")
 
-	s.run(exitFailed, "scope supply $SKU --add 1 --reason delivery", "the current version is 2, so add --version 2")
-	s.run(exitFailed, "scope supply $ACTIVITY --sku other --add 1 --reason delivery", "--version is missing\n")
+	s.run(exitFailed, "sale supply $SKU --add 1 --reason delivery", "the current version is 2, so add --version 2")
+	s.run(exitFailed, "sale supply $ACTIVITY --sku other --add 1 --reason delivery", "--version is missing\n")
 	s.wantStock(s.at(2, 0), "ACTIVE", 9, 0)
 }

@@ -17,7 +17,7 @@ func TestAnyBuyerIDIsComparedRestoredAndShownAsText(t *testing.T) {
 	for _, id := range ids {
 		sold = append(sold, s.sell(s.at(7, 0), id, id))
 	}
-	s.run(exitDone, "scope import $SKU --version 7")
+	s.run(exitDone, "sale import $SKU --version 7")
 	s.run(exitDone, "reconcile --deep")
 	for _, p := range sold {
 		s.lose(p)
@@ -46,17 +46,17 @@ func TestAnotherEnvironmentEndsASaleOnlyByForce(t *testing.T) {
 	production := newToolShop(t)
 	production.open(production.version(7), 1)
 	staging := production.neighbour()
-	replace := "scope create $SKU --version 8 --total 10 --starts now --ends +1h"
+	replace := "sale create $SKU --version 8 --total 10 --starts now --ends +1h"
 	staging.run(exitFailed, replace, "would permanently replace version 7", "--force")
 
-	staging.run(exitDone, "scope import $SKU --version 7")
-	production.run(exitDone, "scope import $SKU --version 7")
+	staging.run(exitDone, "sale import $SKU --version 7")
+	production.run(exitDone, "sale import $SKU --version 7")
 	production.program("run", "--once") // it notes that its database decides
 	meta := production.keys.Meta(production.at(7, 0))
-	staging.run(exitIncomplete, "scope close $SKU --version 7", "--force")
+	staging.run(exitIncomplete, "sale close $SKU --version 7", "--force")
 	production.wantField(meta, "state", "ACTIVE")
-	staging.run(exitDone, "scope pause $SKU --version 7")
+	staging.run(exitDone, "sale pause $SKU --version 7")
 	production.wantField(meta, "state", "PAUSED")
-	staging.run(exitDone, "scope close $SKU --version 7 --force")
+	staging.run(exitDone, "sale close $SKU --version 7 --force")
 	production.wantField(meta, "state", "CLOSED")
 }

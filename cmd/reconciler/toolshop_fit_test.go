@@ -18,7 +18,7 @@ func TestOrdersOfAnUnregisteredVersionAreNotRestoredIntoTheRegisteredOne(t *test
 			s := newToolShop(t)
 			s.open(s.version(7), 1)
 			s.sellTo(s.version(7), 1, "ann")
-			s.run(exitDone, "scope import $SKU --version 7")
+			s.run(exitDone, "sale import $SKU --version 7")
 			s.open(s.version(c.other), 3)
 			s.write("set", s.keys.CurrentVersion(s.scope.ActivityID), c.current)
 			sold := s.sellTo(s.version(c.other), 3, "bob", "cy", "di", "ed")

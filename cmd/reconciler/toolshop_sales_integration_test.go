@@ -63,8 +63,8 @@ func TestOnlySalesWithAnOrderHereAreOurs(t *testing.T) {
 	s.want(allTasks, "unregistered_scope discovered open")
 
 	s.env = append(s.env, "RECONCILER_SCOPES_DISCOVER=strict")
-	s.run(exitIncomplete, "reconcile", "scope import --all")
-	s.run(exitDone, "scope import --all", "unsold")
+	s.run(exitIncomplete, "reconcile", "sale import --all")
+	s.run(exitDone, "sale import --all", "unsold")
 	s.want(registeredSales, "old 7 2", "ours 7 11")
 	s.want(allTasks, "unregistered_scope discovered resolved")
 	s.run(exitDone, "reconcile --deep")
@@ -83,7 +83,7 @@ func TestWithoutTheRightToScanSalesAreFoundByTheirOrders(t *testing.T) {
 	s.env = append(s.env, "RECONCILER_REDIS_USERNAME="+user, "RECONCILER_REDIS_PASSWORD=secret", "RECONCILER_SCOPES_DISCOVER=strict")
 	s.open(s.version(7), 2)
 	s.sellTo(s.version(7), 2, "ann")
-	s.run(exitDone, "scope import --all", "does not allow SCAN")
+	s.run(exitDone, "sale import --all", "does not allow SCAN")
 	s.want(registeredSales, "phone.64 7 2")
 	s.run(exitDone, "reconcile --deep", "does not allow SCAN")
 }
@@ -108,7 +108,7 @@ func TestAnImportedSaleFollowsItsOwner(t *testing.T) {
 	s := newRunningToolShop(t)
 	s.open(s.version(7), 2)
 	s.sellTo(s.version(7), 2, "ann")
-	s.run(exitDone, "scope import $SKU --version 7")
+	s.run(exitDone, "sale import $SKU --version 7")
 	end := s.retention.Add(-time.Hour).UnixMilli()
 	s.setMeta("ends_at_ms", end, 0, 1)
 	for _, state := range []string{"PAUSED", "ACTIVE", "CLOSED"} {
@@ -140,7 +140,7 @@ func TestWhatCannotBeTheOwnersWillIsAFinding(t *testing.T) {
 		finding, state string
 	}{
 		"our pause is undone": {func(s *toolShop) {
-			s.run(exitDone, "scope pause $SKU --version 7")
+			s.run(exitDone, "sale pause $SKU --version 7")
 			s.setMeta("state", "ACTIVE", 0, 1)
 		}, "state_regressed PAUSED>ACTIVE", "PAUSED"},
 		"one bucket is paused":       {func(s *toolShop) { s.setMeta("state", "PAUSED", 1) }, "state_regressed ACTIVE<PAUSED", "ACTIVE"},
@@ -154,7 +154,7 @@ func TestWhatCannotBeTheOwnersWillIsAFinding(t *testing.T) {
 			t.Parallel()
 			s := newRunningToolShop(t)
 			s.open(s.version(7), 2)
-			s.run(exitDone, "scope import $SKU --version 7")
+			s.run(exitDone, "sale import $SKU --version 7")
 			c.change(s)
 			s.run(exitDrift, "run --once")
 			s.want(`SELECT DISTINCT kind || ' ' || cause FROM seckill.manual_task`, c.finding)
@@ -178,7 +178,7 @@ func TestAcceptingALongerRetentionRegistersIt(t *testing.T) {
 	t.Parallel()
 	s := newRunningToolShop(t)
 	s.open(s.version(7), 2)
-	s.run(exitDone, "scope import $SKU --version 7")
+	s.run(exitDone, "sale import $SKU --version 7")
 	longer := s.retention.Add(72 * time.Hour)
 	s.keepUntil(longer, 0, 1)
 	s.run(exitDrift, "run --once")
@@ -201,7 +201,7 @@ func TestTheShopsOwnReleasesAndCancellationsAskNobody(t *testing.T) {
 	s.cancel(sold[1], false)
 	unordered := s.reserve(s.at(7, 0), "f", "q-f")
 	s.returnUnit(unordered, true)
-	s.run(exitDone, "scope import $SKU --version 7")
+	s.run(exitDone, "sale import $SKU --version 7")
 	s.run(exitDone, "run --once")
 	s.want(`SELECT reservation_id FROM seckill.reservation_claim WHERE outcome = 'FENCED'`, unordered.id)
 
@@ -218,7 +218,7 @@ func TestAFirstFencingStillFindsOverselling(t *testing.T) {
 	s := newRunningToolShop(t)
 	s.open(s.version(7), 1)
 	s.returnUnit(s.sell(s.at(7, 0), "a", "q"), true)
-	s.run(exitDone, "scope import $SKU --version 7")
+	s.run(exitDone, "sale import $SKU --version 7")
 	s.run(exitDrift, "run --once")
 	s.want(allTasks, "order_after_release RELEASED/ORDER open")
 }

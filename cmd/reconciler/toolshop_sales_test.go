@@ -63,7 +63,7 @@ func TestAnImportedSaleIsPastOnlyOnceRedisHasDroppedIt(t *testing.T) {
 			s.open(s.version(7), 1)
 			refused := s.reserve(s.at(7, 0), "ann", "q")
 			s.setMeta("state", state, 0)
-			s.run(exitDone, "scope import $SKU --version 7")
+			s.run(exitDone, "sale import $SKU --version 7")
 			s.daysPass()
 			s.inRedis("hincrby", s.keys.Stock(s.at(7, 0)), "available", 1)
 			s.run(exitDrift, "reconcile", "invariant_broken") // before any daemon has seen it
@@ -88,7 +88,7 @@ func TestBuyersWhoWaitInTheNextVersionGetATask(t *testing.T) {
 	t.Parallel()
 	s := newRunningToolShop(t)
 	s.open(s.version(7), 1)
-	s.run(exitDone, "scope import $SKU --version 7")
+	s.run(exitDone, "sale import $SKU --version 7")
 	waitIn := func(version int64) {
 		s.open(s.version(version), 1)
 		unsent := s.reserve(s.at(version, 0), "ann", "q")

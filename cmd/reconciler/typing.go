@@ -112,7 +112,7 @@ func (g *guardedValue) checkIDs(text string) error {
 // withList points from an id that was not found to the command that lists such ids.
 func withList(cmd *cobra.Command, err error) error {
 	if errors.Is(err, reconcile.ErrNoScope) {
-		return fmt.Errorf("%w\nsee reconciler scope list", err)
+		return fmt.Errorf("%w\nsee reconciler sale list", err)
 	}
 	if errors.Is(err, pgstore.ErrNotFound) && cmd.HasParent() {
 		for _, sibling := range cmd.Parent().Commands() {
@@ -164,7 +164,7 @@ func checkRegistered(ctx context.Context, store *pgstore.Store, s reservation.Se
 		if err != nil {
 			return err
 		}
-		hint := "see `reconciler scope list`"
+		hint := "see `reconciler sale list`"
 		if n := len(others); n > 0 && n <= mostNamed {
 			noun, _, _ := strings.Cut(wanted, " ")
 			hint = "there is " + noun + " " + strings.Join(others, ", "+noun+" ")

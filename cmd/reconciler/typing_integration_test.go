@@ -16,7 +16,7 @@ import (
 func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 1)
-	const create, soon = "scope create $SKU --total 10 ", " --starts now --ends +1h"
+	const create, soon = "sale create $SKU --total 10 ", " --starts now --ends +1h"
 	const past = " --starts 2020-11-11T00:00:00Z --ends 2020-11-11T02:00:00Z"
 	for _, c := range [][2]string{
 		{create + "--version 2" + past, "is on sale and would stop at once"},
@@ -33,15 +33,15 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 		{create + "--dryrun", "did you mean --dry-run?"},
 		{create + "--force false", "write --flag=false"},
 		{create + "--version 2 --reason --dry-run" + soon, "its value is missing"},
-		{"scope roll $ACTIVITY" + past, "is in the past"},
-		{"scope pause $SKU --version 11", "there is version 1"},
-		{"scope pause $SKU --version 1 --bucket 1", "there is bucket 0"},
-		{"scope list --sku 1,2", `--sku cannot be "1,2"`},
+		{"sale roll $ACTIVITY" + past, "is in the past"},
+		{"sale pause $SKU --version 11", "there is version 1"},
+		{"sale pause $SKU --version 1 --bucket 1", "there is bucket 0"},
+		{"sale list --sku 1,2", `--sku cannot be "1,2"`},
 		{"task approve --kind orphan_member --scope 10001 --reason x", "is not a scope"},
 		{"rebalance --plan --max-units 1,000", "--max-units: rebalance.max_units: want a whole number in plain digits"},
 		{"scope craete $SKU", "did you mean create?"},
 		{"task show 99", "see reconciler task list"},
-		{"reconcile --activity y", "see reconciler scope list"},
+		{"reconcile --activity y", "see reconciler sale list"},
 		{"show user ann --activity x", "no scope is registered for activity x"},
 		{create + "--version 2 --starts +2h --ends +1h", "counts from now"},
 	} {
@@ -53,10 +53,10 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 	s.run(exitDone, create+"--version 2 --dry-run --force --starts +8h --ends +10h", "on sale in ", ", for 2h")
 	s.wantSale("on_sale")
 
-	s.run(exitDone, "scope create $SKU --version 02 --total 010000"+soon)
+	s.run(exitDone, "sale create $SKU --version 02 --total 010000"+soon)
 	s.wantStock(s.at(2, 0), "ACTIVE", 10000, 0)
-	s.run(exitDone, "scope supply $SKU --version 1 --withdraw 1 --dry-run", "the current version is 2, not 1")
-	s.run(exitDone, "scope pause $SKU --version 1", "the current version is 2, not 1")
+	s.run(exitDone, "sale supply $SKU --version 1 --withdraw 1 --dry-run", "the current version is 2, not 1")
+	s.run(exitDone, "sale pause $SKU --version 1", "the current version is 2, not 1")
 	s.wantSale("not_current", "on_sale")
 	s.run(exitDone, create+"--version 20 --force --starts +8h --ends +9h", "warning: activity")
 	s.wantSale("not_current", "not_current", "not_started")
@@ -65,21 +65,21 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 func TestAScriptIsWarnedOfSlipsAndGoesOn(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 1)
-	const create, soon = "scope create $SKU --total 10 ", " --starts now --ends +1h"
+	const create, soon = "sale create $SKU --total 10 ", " --starts now --ends +1h"
 	lastYear := time.Now().AddDate(-1, 0, 3).Format(time.RFC3339)
 	for _, c := range [][2]string{
-		{"scope list --sku other $SKU", `--sku is given twice, and only the last one counts: "other" is left out`},
+		{"sale list --sku other $SKU", `--sku is given twice, and only the last one counts: "other" is left out`},
 		{"reconcile --wait -1s", "counts as 0"},
 		{"task list --kind release_strom", "did you mean release_storm?"},
 		{"task approve --kind Orphan-Member --reason x --yes", "did you mean orphan_member?"},
 		{"task approve --kind orphan_member --scope a:x:s:y:v:1:b:0 --reason x --yes", "no scope is registered for activity x"},
 		{"rebalance --apply --watch 1ms --activity x", "there is activity " + s.scope.ActivityID},
 		{"broker forget borker-a", `no broker "borker-a" was ever seen`},
-		{"scope roll $ACTIVITY --version 20", "did you mean 2?"},
+		{"sale roll $ACTIVITY --version 20", "did you mean 2?"},
 		{create + "--version 0" + soon, "gateways sell only the highest, 1"},
 		{create + "--version 21 --ends +120h --starts " + lastYear, "a year before the end"},
 		{create + "--version 20261212" + soon, "did you mean 22?"},
-		{"scope close $SKU --version 20261212", ""},
+		{"sale close $SKU --version 20261212", ""},
 		{create + "--version 20261213 --retention 9000h --starts " + lastYear + " --ends " + time.Now().Add(-time.Hour).Format(time.RFC3339), "is in the past"},
 	} {
 		s.run(exitDone, c[0], c[1])
@@ -91,7 +91,7 @@ func TestAnOperatorIsAskedAboutSlips(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 1)
 	sale := " --activity " + s.scope.ActivityID
-	create := "scope create --total 10 --starts now --ends +1h --sku " + s.scope.SKUID + sale
+	create := "sale create --total 10 --starts now --ends +1h --sku " + s.scope.SKUID + sale
 	answer := func(line, question, answer string, want int) {
 		t.Helper()
 		x := s.onTerminal(strings.Fields(line)...)
@@ -102,7 +102,7 @@ func TestAnOperatorIsAskedAboutSlips(t *testing.T) {
 		}
 	}
 	const question = "Continue anyway? [y/N]"
-	for _, line := range []string{create + " --version 20", "scope roll --version 20" + sale, "broker forget borker-a"} {
+	for _, line := range []string{create + " --version 20", "sale roll --version 20" + sale, "broker forget borker-a"} {
 		answer(line, question, "", exitFailed)
 	}
 	s.wantSale("on_sale")
@@ -126,7 +126,7 @@ func TestATerminalAsksAboutAnotherColumnOfNumbers(t *testing.T) {
 	if err := os.WriteFile(file, []byte("SKU,Stock,Kontingent\ncap,5000,100\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	create := []string{"scope", "create", "--file", file, "--activity", s.scope.ActivityID, "--version", "1", "--starts", "now", "--ends", "+1h"}
+	create := []string{"sale", "create", "--file", file, "--activity", s.scope.ActivityID, "--version", "1", "--starts", "now", "--ends", "+1h"}
 	x := s.onTerminal(create...)
 	for _, text := range []string{`units from column "Stock"`, `also be in "Kontingent"`, "--units-column", "[y/N]"} {
 		x.awaits(text)
@@ -148,7 +148,7 @@ func TestAGBKListNeedsItsEncoding(t *testing.T) {
 	if err := os.WriteFile(file, []byte("SKU,Stock,\xc3\xeb\xc9\xb1\xbf\xe2\xb4\xe6\r\ncap,5000,100\r\n"), 0o600); err != nil { // 秒杀库存
 		t.Fatal(err)
 	}
-	create := "scope create $ACTIVITY --version 1 --starts now --ends +1h --file " + file
+	create := "sale create $ACTIVITY --version 1 --starts now --ends +1h --file " + file
 
 	s.run(exitFailed, create, "not encoded in UTF-8", "--encoding gbk")
 	s.run(exitFailed, create+" --encoding big5", "want utf-8 or gbk")
@@ -163,13 +163,13 @@ func TestScopeListTellsWhatIsOnSale(t *testing.T) {
 	s.shift(s.at(1, 1), -10, 10)
 	s.shift(s.at(1, 2), 1, 0)
 	s.inRedis("del", reservation.DefaultKeyspace.Stock(s.at(1, 3)))
-	s.run(exitDone, "scope pause $SKU --version 1 --bucket 4")
-	s.run(exitDone, "scope close $SKU --version 1 --bucket 5")
+	s.run(exitDone, "sale pause $SKU --version 1 --bucket 4")
+	s.run(exitDone, "sale close $SKU --version 1 --bucket 5")
 	s.wantSale("on_sale", "sold_out", "damaged", "damaged", "paused", "closed")
 	s.inRedis("del", reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID))
-	s.run(exitDone, "scope list --bucket 0", "no current version")
+	s.run(exitDone, "sale list --bucket 0", "no current version")
 	s.inRedis("set", reservation.DefaultKeyspace.CurrentVersion(s.scope.ActivityID), "v1")
-	s.run(exitDone, "scope list --bucket 0", "unknown", "read the current version")
+	s.run(exitDone, "sale list --bucket 0", "unknown", "read the current version")
 }
 
 func TestBrokerThatAnswersIsNotForgotten(t *testing.T) {

@@ -35,16 +35,16 @@ func TestEveryNumberFlagIsDecimal(t *testing.T) {
 	}
 }
 
-// wantSale checks what `scope list` says of every scope.
+// wantSale checks what `sale list` says of every scope.
 func (s *ownShop) wantSale(want ...string) {
 	s.t.Helper()
 	var list struct{ Scopes []struct{ Sale string } }
-	wantJSON(s.t, s.run(exitDone, "scope list --all --output json"), &list)
+	wantJSON(s.t, s.run(exitDone, "sale list --all --output json"), &list)
 	var got []string
 	for _, scope := range list.Scopes {
 		got = append(got, scope.Sale)
 	}
 	if !slices.Equal(got, want) {
-		s.t.Fatalf("scope list says %v, want %v", got, want)
+		s.t.Fatalf("sale list says %v, want %v", got, want)
 	}
 }

@@ -29,7 +29,7 @@ var waysOutOfHalts = []wayOut{
 		s.dropFirstDeliveries(buyers(3))
 	}, steps: []step{skipped, typed}},
 	{kind: "all_rejected", raisedBy: theDaemon, stage: func(s *troubledShop) {
-		s.run(exitDone, "scope create $ACTIVITY --sku large --version 1 --total 100 --starts now --ends +1h")
+		s.run(exitDone, "sale create $ACTIVITY --sku large --version 1 --total 100 --starts now --ends +1h")
 		for _, user := range buyers(100) {
 			s.reserve(s.large(), user, reservation.StatusEnqueued, reservation.StatusRejected)
 		}

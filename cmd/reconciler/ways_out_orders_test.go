@@ -86,7 +86,7 @@ var waysOutOfOrders = []wayOut{
 	}, steps: []step{typed}},
 	{kind: "order_without_version", stage: func(s *troubledShop) {
 		s.installView("activity_version,", "NULL::bigint AS activity_version,")
-		s.run(exitDone, "scope create $SKU --version 2 --total 10 --starts now --ends +1h --force")
+		s.run(exitDone, "sale create $SKU --version 2 --total 10 --starts now --ends +1h --force")
 		s.loseClaims("zoe")
 		s.sql(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, order_id) VALUES ('zoe', 'ORDER', 'o-zoe')`)
 		s.failOver(s.sale, "zoe")
@@ -126,7 +126,7 @@ func (s *troubledShop) large() reservation.Scope {
 
 // changeSize moves zoe's order to another SKU. The shop's counters follow.
 func (s *troubledShop) changeSize() {
-	s.run(exitDone, "scope create $ACTIVITY --sku large --version 1 --total 10 --starts now --ends +1h")
+	s.run(exitDone, "sale create $ACTIVITY --sku large --version 1 --total 10 --starts now --ends +1h")
 	s.sql(`UPDATE shop.orders SET sku_id = 'large'; UPDATE shop.stock SET sold = 1 - sold`)
 }
 

@@ -51,7 +51,7 @@ func newTroubledShop(t *testing.T, buckets int) *troubledShop {
 func newTroubledShopOn(t *testing.T, stack *devstack.Stack, buckets int) *troubledShop {
 	t.Helper()
 	s := newEmptyShop(t, stack, stacktest.RedisTarget{Addrs: []string{stack.Redis().Addr()}})
-	s.run(exitDone, fmt.Sprintf("scope create $SKU --version 1 --total %d --buckets %d --starts now --ends +1h", 10*buckets, buckets))
+	s.run(exitDone, fmt.Sprintf("sale create $SKU --version 1 --total %d --buckets %d --starts now --ends +1h", 10*buckets, buckets))
 	s.sell("zoe")
 	return s
 }
@@ -218,7 +218,7 @@ func (s *troubledShop) take(advice []string, steps []step) {
 var (
 	placeholder = regexp.MustCompile(`\b[A-Z][A-Z_]*\b`)
 	// asksFirst matches the commands that an operator confirms at the terminal.
-	asksFirst = regexp.MustCompile(`^task approve|^task \w+ --kind .*--reason|^reconcile .*--repair|^scope (close|reschedule) .*--sku \S+,`)
+	asksFirst = regexp.MustCompile(`^task approve|^task \w+ --kind .*--reason|^reconcile .*--repair|^sale (close|reschedule) .*--sku \S+,`)
 	// judges matches the commands whose status is a verdict on what they see.
 	judges = regexp.MustCompile(`^(reconcile|doctor|status|postgres show)`)
 )

@@ -15,16 +15,16 @@ var waysOutOfStock = []wayOut{
 	})}},
 	{kind: "config_missing", name: "given up", stage: func(s *troubledShop) {
 		s.inRedis("del", reservation.DefaultKeyspace.Stock(s.sale), reservation.DefaultKeyspace.Meta(s.sale))
-		s.run(exitIncomplete, "scope show $SKU --version 1")
+		s.run(exitIncomplete, "sale show $SKU --version 1")
 	}, steps: []step{skipped, typed, skipped, typedThen(func(s *troubledShop) {
-		s.run(exitDone, "scope show $SKU --version 1")
+		s.run(exitDone, "sale show $SKU --version 1")
 		s.sql(`UPDATE shop.stock SET total = sold`)
-		s.run(exitDone, "scope create $SKU --version 2 --total 9 --starts now --ends +1h")
+		s.run(exitDone, "sale create $SKU --version 2 --total 9 --starts now --ends +1h")
 	})}},
 	{kind: "invariant_broken", stage: func(s *troubledShop) { s.shift(s.sale, 5, 0) }, steps: []step{typed, typed, typed}},
 	{kind: "invariant_broken", name: "closed", stage: func(s *troubledShop) {
 		s.shift(s.sale, 5, 0)
-		s.run(exitDone, "scope close $SKU --version 1 --reason over")
+		s.run(exitDone, "sale close $SKU --version 1 --reason over")
 	}, steps: []step{skipped, skipped, skipped, typed}},
 	{kind: "allocation_mismatch", stage: (*troubledShop).addStockByHand, steps: []step{typed, typed, skipped, typed}},
 	{kind: "allocation_mismatch", name: "restored", stage: (*troubledShop).loseAddition, steps: []step{typed, skipped, typed, typedThen(func(s *troubledShop) {
@@ -60,7 +60,7 @@ var waysOutOfStock = []wayOut{
 	}, steps: []step{byHand((*troubledShop).keepDaemonRunning)}},
 	{kind: "offers_too_few", cause: "earlier_round", name: "added", raisedBy: theDaemon, stage: (*troubledShop).cancelInEarlierRound, steps: []step{
 		typedThen(func(s *troubledShop) {
-			s.run(exitDone, "scope supply $SKU --version 2 --add 1 --reason earlier-round-1")
+			s.run(exitDone, "sale supply $SKU --version 2 --add 1 --reason earlier-round-1")
 		}),
 	}},
 	{kind: "offers_too_few", cause: "earlier_round", name: "dismissed", raisedBy: theDaemon, stage: (*troubledShop).cancelInEarlierRound, steps: []step{skipped, typed}},
@@ -128,7 +128,7 @@ var waysOutOfStock = []wayOut{
 	{kind: "transfer_stranded", raisedBy: theDaemon, buckets: 2, stage: func(s *troubledShop) {
 		s.sendUnitsOff()
 		s.inRedis("del", reservation.DefaultKeyspace.Stock(s.at(1, 1)), reservation.DefaultKeyspace.Meta(s.at(1, 1)))
-		s.run(exitDone, "scope close $SKU --version 1 --bucket 1 --reason lost")
+		s.run(exitDone, "sale close $SKU --version 1 --bucket 1 --reason lost")
 	}, steps: []step{typed, typed}},
 }
 
@@ -145,7 +145,7 @@ func (s *troubledShop) addStockByHand() {
 
 // loseAddition sells added stock, and then loses its record as a restore does. The shop has since made up for its orders.
 func (s *troubledShop) loseAddition() {
-	s.run(exitDone, "scope supply $SKU --version 1 --add 3 --reason delivery")
+	s.run(exitDone, "sale supply $SKU --version 1 --add 3 --reason delivery")
 	s.sell(buyers(11)...)
 	s.sql(`DELETE FROM seckill.stock_supply; UPDATE seckill.scope SET added = 0; UPDATE shop.stock SET total = sold`)
 	s.fill["N"] = "3"
@@ -193,13 +193,13 @@ func (s *troubledShop) sendUnitsOff() {
 
 // forgetStockRow adds a SKU that the shop's stock table lacks.
 func (s *troubledShop) forgetStockRow() {
-	s.run(exitDone, "scope create $ACTIVITY --sku large --version 1 --total 10 --starts now --ends +1h")
+	s.run(exitDone, "sale create $ACTIVITY --sku large --version 1 --total 10 --starts now --ends +1h")
 	s.sql(`DELETE FROM shop.stock WHERE sku_id = 'large'`)
 }
 
 // cancelInEarlierRound sells out a rolled sale, and then moves the unit of a cancelled order to the new version's row.
 func (s *troubledShop) cancelInEarlierRound() {
-	s.run(exitDone, "scope roll $ACTIVITY --reason longer")
+	s.run(exitDone, "sale roll $ACTIVITY --reason longer")
 	s.sale = s.at(2, 0)
 	s.sell(buyers(9)...)
 

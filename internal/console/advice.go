@@ -87,7 +87,7 @@ func buttonFor(code, taskKind string) button {
 	c, ok := parseCommand(code)
 	group, verb, _ := strings.Cut(c.name, " ")
 	switch {
-	case ok && c.name == "scope replace":
+	case ok && c.name == "sale replace":
 		return button{verb, activityPath(c.flags.Get("activity")) + "/replace", true}
 	case !ok, c.flags.Has("starts"), c.flags.Has("file"), c.flags.Has("ends") && verb != "reschedule":
 		return button{}
@@ -95,7 +95,7 @@ func buttonFor(code, taskKind string) button {
 		return button{"rebuild", rebuildPath(c.flags.Get("activity")), true}
 	case group == "task":
 		return c.taskButton(verb, taskKind)
-	case group == "scope":
+	case group == "sale":
 		return c.saleButton(verb)
 	case group == "reconcile" && !c.flags.Has("activity"): // the jobs compare everything
 		if c.flags.Has("deep") {

@@ -207,9 +207,9 @@ func (c command) route() string {
 	c.flags.Del("yes")
 
 	switch _, verb, _ := strings.Cut(c.name, " "); c.name {
-	case "scope create":
+	case "sale create":
 		return "/scopes"
-	case "scope supply":
+	case "sale supply":
 		if c.flags.Has("follow") { // only the command can
 			return ""
 		}
@@ -219,11 +219,11 @@ func (c command) route() string {
 			c.flags.Del("add")
 		}
 		return "/scopes" + inPath("activity") + inPath("sku") + inPath("version") + "/supply"
-	case "scope replace":
+	case "sale replace":
 		c.flags.Del("file")
 		c.flags.Set("sku", "SKU")
 		return "/activities" + inPath("activity") + "/replace"
-	case "scope pause", "scope resume", "scope close", "scope reschedule":
+	case "sale pause", "sale resume", "sale close", "sale reschedule":
 		if c.flags.Has("bucket") {
 			c.flags.Set("action", verb)
 			return "/scopes" + inPath("activity") + inPath("sku") + inPath("version")

@@ -150,19 +150,19 @@ func (c *Console) saleRoutes() []route {
 			body: []field{required("action", "What to do.", "hold", "unhold", "pause", "resume", "close"), reasonField, optional("bucket", "Change only this bucket.")},
 		},
 		{
-			id: "createVersion", pattern: "POST /api/v1/scopes", summary: "Create a version, as `reconciler scope create`; it can be repeated",
+			id: "createVersion", pattern: "POST /api/v1/scopes", summary: "Create a version, as `reconciler sale create`; it can be repeated",
 			serve: c.apiCreate, answer: apitypes.Creation{}, body: append([]field{
 				required("activity", "The activity's id."), optional("version", "The version's number. Without it, 1, which is refused once the activity has another."),
 			}, campaignFields...),
 		},
 		{
 			id: "replaceActivity", pattern: "POST /api/v1/activities/{activity}/replace",
-			summary: "Give a campaign that has not started a new list, as `reconciler scope replace`; it can be repeated",
+			summary: "Give a campaign that has not started a new list, as `reconciler sale replace`; it can be repeated",
 			serve:   c.apiCreate, answer: apitypes.Creation{},
 			body: slices.Concat([]field{optional("version", "The version to replace, by default 1. The list becomes the next one."), optional(reasonField.name, reasonField.means)}, campaignFields),
 		},
 		{
-			id: "rescheduleVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/reschedule", summary: "Move a version's start or end, as `reconciler scope reschedule`",
+			id: "rescheduleVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/reschedule", summary: "Move a version's start or end, as `reconciler sale reschedule`",
 			serve: c.apiChange("reschedule", rescheduledOf), answer: apitypes.Rescheduled{}, body: slices.Concat(timeFields, previewFields),
 		},
 		{
@@ -170,7 +170,7 @@ func (c *Console) saleRoutes() []route {
 			serve: c.apiChange("close", closingOf), answer: closing{}, body: previewFields,
 		},
 		{
-			id: "supplyVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/supply", summary: "Add or withdraw stock, as `reconciler scope supply`; it can be repeated",
+			id: "supplyVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/supply", summary: "Add or withdraw stock, as `reconciler sale supply`; it can be repeated",
 			serve: c.apiAdjustment, answer: adjustmentAnswer{}, body: []field{
 				required("action", "What to do.", "add", "withdraw"), required("units", "How many."), optional("bucket", "Change only this bucket."),
 				optional("id", "The name by which a repetition is recognised; by default, by its units, bucket and reason."),
@@ -187,7 +187,7 @@ func (c *Console) activityRoutes() []route {
 	change := func(pattern, summary string, more ...field) route {
 		action := path.Base(pattern)
 		return route{
-			id: action + "Activity", pattern: pattern, summary: summary + ", as `reconciler scope " + action + " --activity`",
+			id: action + "Activity", pattern: pattern, summary: summary + ", as `reconciler sale " + action + " --activity`",
 			serve: c.apiChange(action, activityChangeOf), answer: activityChange{}, body: slices.Concat(choice, more, previewFields),
 		}
 	}

@@ -206,9 +206,9 @@ func TestAdviceIsAButton(t *testing.T) {
 	lost := s.sellToo("lost")[0]
 	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Meta(lost), reservation.DefaultKeyspace.Stock(lost))
 	task, v := fmt.Sprint("/tasks/", s.ask(lost, "config_missing", "")), s.browser(changeToken)
-	reads(t, s.browser(readToken).page(task), "reconciler scope close", "!End permanently")
+	reads(t, s.browser(readToken).page(task), "reconciler sale close", "!End permanently")
 	page := v.page(task)
-	reads(t, page, "reconciler doctor", "!reconciler scope close")
+	reads(t, page, "reconciler doctor", "!reconciler sale close")
 	for _, a := range elements(page, "a") {
 		if textOf(a) == "End permanently…" {
 			reads(t, v.press(v.page(attribute(a, "href")), "close", "given up"), "The sale is closed")

@@ -248,7 +248,7 @@ func TestTheAPITakesJSONAsProgramsWriteIt(t *testing.T) {
 		{"/jobs/fencer", `{"action": "pause", "reason": "x", "dry_run": true}`, 400, "no preview"},
 	} {
 		status, answer, _ := api.do(http.MethodPost, "/api/v1"+c.path, "application/json", []byte(c.body))
-		if status != c.status || !strings.Contains(answer, c.says) || (status != 200 && strings.Contains(answer, "reconciler scope")) {
+		if status != c.status || !strings.Contains(answer, c.says) || (status != 200 && strings.Contains(answer, "reconciler sale")) {
 			t.Errorf("%s %s: %d %s\nwant %d and %q", c.path, c.body, status, answer, c.status, c.says)
 		}
 	}

@@ -25,7 +25,7 @@ func TestSlowTheDaemonReadsWhatTheConsumerDid(t *testing.T) {
 	gateway := buyer.Service{Addr: stacktest.FreeAddr(t), Token: stacktest.GatewayToken}
 
 	for _, sku := range []int{stocked, lockable, soldOut, withoutStockRow} {
-		s.succeeds(s.command(nil, "scope", "create", "--activity", "1", "--sku", strconv.Itoa(sku), "--version", "1", "--total", "5", "--buckets", "1", "--starts", "now", "--ends", "+2h"))
+		s.succeeds(s.command(nil, "sale", "create", "--activity", "1", "--sku", strconv.Itoa(sku), "--version", "1", "--total", "5", "--buckets", "1", "--starts", "now", "--ends", "+2h"))
 	}
 
 	cmd := s.command([]string{"GATEWAY_RESERVATION_TTL=" + ttl.String(), "GATEWAY_POSTGRES_URL=postgres://gateway@" + stacktest.DeadAddr(t) + "/shop"}, "gateway", "--config", s.dir+"/gateway.yaml")

@@ -165,7 +165,7 @@ func TestMatrixTheDaemonResendsThroughAProxy(t *testing.T) {
 	s := openShop(t, stack)
 	s.set("ROCKETMQ_NAME_SERVERS="+stack.Proxy().Addr(), "ROCKETMQ_NAMESPACE=rmq-1")
 	s.succeeds(s.command(nil, "adopt", "apply", ".", "--postgres", s.adminURL)) // The group has had no member yet.
-	s.succeeds(s.command(nil, "scope", "create", "--activity", "1", "--sku", "1", "--version", "1", "--total", "50", "--buckets", "1", "--starts", "now", "--ends", "+2h"))
+	s.succeeds(s.command(nil, "sale", "create", "--activity", "1", "--sku", "1", "--version", "1", "--total", "50", "--buckets", "1", "--starts", "now", "--ends", "+2h"))
 
 	buyThrough := func(settings ...string) func() []string {
 		gateway := buyer.Service{Addr: stacktest.FreeAddr(t), Token: stacktest.GatewayToken}

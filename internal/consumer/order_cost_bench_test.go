@@ -112,7 +112,7 @@ func shopsWithAndWithoutQuota(t *testing.T, stack *devstack.Stack, quota, orders
 	unchecked = openShop(t, stack)
 
 	for _, s := range []*shop{checked, unchecked} {
-		s.succeeds(s.command(nil, "scope", "create", "--activity", "1", "--sku", "1", "--version", "1", "--total", strconv.Itoa(quota), "--starts", "now", "--ends", "+2h"))
+		s.succeeds(s.command(nil, "sale", "create", "--activity", "1", "--sku", "1", "--version", "1", "--total", strconv.Itoa(quota), "--starts", "now", "--ends", "+2h"))
 		s.exec(fmt.Sprintf(`INSERT INTO orders (activity_id, sku_id, user_id, reservation_id, activity_version)
 			SELECT 1, 1, n, md5(n::text), 1 FROM generate_series(1, %d) AS n`, orders))
 	}

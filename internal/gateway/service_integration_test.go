@@ -238,7 +238,7 @@ func TestASaleWithoutABucketCountIsBusyAndSaysWhy(t *testing.T) {
 	must(t, sale.rdb.HDel(t.Context(), reservation.DefaultKeyspace.Meta(sale.scope), "buckets").Err())
 	s := start(t, sale.settings)
 	s.want(pathReserve, sale.click(1), "200 SYSTEM_BUSY repeat")
-	if log := s.logged.String(); !strings.Contains(log, "bucket count") || !strings.Contains(log, "scope roll") || strings.Contains(log, "NewCatalog") ||
+	if log := s.logged.String(); !strings.Contains(log, "bucket count") || !strings.Contains(log, "sale roll") || strings.Contains(log, "NewCatalog") ||
 		count(t, s.metrics, "http_busy_total", client.KindScopeUnknown) != 1 ||
 		!strings.Contains(s.exported()["seckill_catalog_mismatch"].String(), "value:1") {
 		t.Errorf("the cause is not in the log or the metrics:\n%s", s.logged)

@@ -37,7 +37,7 @@ func (s *Store) CheckAdjustment(ctx context.Context, r transfer.SupplyRequest) e
 	return failed("check the stock adjustment", checkAdjustment(ctx, s.pool, r))
 }
 
-var errUnopened = fmt.Errorf("%w: the roll to this version is not finished: run `scope roll` again first", transfer.ErrSupplyRefused)
+var errUnopened = fmt.Errorf("%w: the roll to this version is not finished: run `sale roll` again first", transfer.ErrSupplyRefused)
 
 func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest) error {
 	var successor int64

@@ -31,12 +31,12 @@ var ErrRolling = errors.New("the activity is being rolled by somebody else, or i
 
 // LockRoll admits one roll of an activity at a time. The lock also ends with its connection.
 func (s *Store) LockRoll(ctx context.Context, activityID string) (unlock func(), err error) {
-	return s.lockActivity(ctx, activityID, "scope roll", 0)
+	return s.lockActivity(ctx, activityID, "sale roll", 0)
 }
 
 // LockAdjustment takes the same lock. It waits a moment, because another stock adjustment is soon over.
 func (s *Store) LockAdjustment(ctx context.Context, activityID string) (unlock func(), err error) {
-	return s.lockActivity(ctx, activityID, "scope supply", 2*time.Second)
+	return s.lockActivity(ctx, activityID, "sale supply", 2*time.Second)
 }
 
 const rollLock = "roll:"
@@ -72,7 +72,7 @@ func (s *Store) lockActivity(ctx context.Context, activityID, holder string, wai
 
 // ErrRolledMeanwhile means that the version that was to end has another successor,
 // or that the successor is there and has units of its own.
-var ErrRolledMeanwhile = errors.New("another version has followed it meanwhile: see `reconciler scope list`, and roll that one")
+var ErrRolledMeanwhile = errors.New("another version has followed it meanwhile: see `reconciler sale list`, and roll that one")
 
 // BeginRoll notes the successor of each old version, all or none. With shop.stock it also tries
 // the move and rolls it back, so that an obstacle shows while the old versions still sell. A
@@ -102,7 +102,7 @@ func (s Registry) BeginRoll(ctx context.Context, steps []RollStep) error {
 
 // ErrRollCalledOff means that an operator resumed or closed a version while it was rolled.
 var ErrRollCalledOff = errors.New("somebody resumed or closed the old version, which calls off its roll: " +
-	"see `reconciler scope list`, and roll again if it is to go on (with --reopen if it is closed)")
+	"see `reconciler sale list`, and roll again if it is to go on (with --reopen if it is closed)")
 
 // CallOffRolls forgets the successors that were noted for the versions, unless they have their units already.
 func (s Registry) CallOffRolls(ctx context.Context, versions []reservation.VersionID) error {

@@ -160,7 +160,7 @@ func (c currentVersion) unregistered(k stockcount.SKU) ([]int64, error) {
 	}
 	if c.number-k.Newest > versionsChecked {
 		return numbers, fmt.Errorf(
-			"the current version of activity %s is %d in Redis, more than %d above %d, the newest that is registered: correct the key, or import that version with `reconciler scope import`",
+			"the current version of activity %s is %d in Redis, more than %d above %d, the newest that is registered: correct the key, or import that version with `reconciler sale import`",
 			k.ActivityID, c.number, versionsChecked, k.Newest)
 	}
 	return numbers, nil

@@ -53,7 +53,7 @@ func (m *Manager) Replace(ctx context.Context, r CreateRequest) (Creation, error
 }
 
 func (m *Manager) locked(ctx context.Context, activityID string, do func() error) error {
-	unlock, err := m.postgres.LockCampaign(ctx, activityID, "scope replace")
+	unlock, err := m.postgres.LockCampaign(ctx, activityID, "sale replace")
 	if err != nil {
 		return err
 	}

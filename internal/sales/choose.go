@@ -139,7 +139,7 @@ func (m *Manager) unambiguousVersion(ctx context.Context, activityID string, eve
 			strings.ReplaceAll(strings.Trim(fmt.Sprint(candidates), "[]"), " ", " or "))
 	}
 	if !slices.ContainsFunc(scopes, func(r pgstore.RegisteredScope) bool { return r.Scope.Version == candidates[0] }) {
-		return 0, fmt.Errorf("%w: version %d of activity %s is on sale in Redis and not registered; `reconciler scope import` registers it",
+		return 0, fmt.Errorf("%w: version %d of activity %s is on sale in Redis and not registered; `reconciler sale import` registers it",
 			ErrWhichVersion, inRedis, activityID)
 	}
 	return candidates[0], nil

@@ -255,7 +255,7 @@ func runProvision(ctx context.Context, batch *lua.Batch, scopes []reservation.Sc
 	for _, scope := range scopes {
 		reply, err := results[scope].Get()
 		if err == nil && reply.Code != lua.ProvisionCreated && reply.Code != lua.ProvisionSame {
-			err = fmt.Errorf("provision %s: Redis says %s: something else created keys of this scope; use a new version, or `reconciler scope import`", scope, reply.Code)
+			err = fmt.Errorf("provision %s: Redis says %s: something else created keys of this scope; use a new version, or `reconciler sale import`", scope, reply.Code)
 		}
 		errs = append(errs, err)
 	}

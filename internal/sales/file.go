@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/internal/sales/skulist"
 )
 
-// The keys of a version in a file are the flags of `scope create`.
+// The keys of a version in a file are the flags of `sale create`.
 var (
 	requiredKeys = []string{"activity", "sku", "total", "starts", "ends"}
 	optionalKeys = []string{"version", "buckets", "retention", "allow_small"}

@@ -56,7 +56,7 @@ func (m *Manager) listedVersions(ctx context.Context) ([]reservation.VersionID, 
 
 // RegisterLostVersions registers the versions again that a failover or restore has taken from the registry, and returns
 // them. Their buckets are PREPARED until their states are recorded like any other lost change. A version whose keys are
-// damaged, or lack this server's mark, is left to `scope import`.
+// damaged, or lack this server's mark, is left to `sale import`.
 func (m *Manager) RegisterLostVersions(ctx context.Context, actor string) (registered []reservation.VersionID, _ error) {
 	listed, err := m.listedVersions(ctx)
 	if err != nil || len(listed) == 0 {

@@ -159,7 +159,7 @@ func (r Roll) previewTimes(a activity, p *Preview) {
 		alike = alike && !differs(r.Starts, old.StartsAt, rolled[0].StartsAt) && !differs(r.Ends, old.EndsAt, rolled[0].EndsAt)
 	}
 	if !alike && len(r.TimesOf) == 0 {
-		p.slip("SKUs that have different times would all get the same: select some with --sku, or move one SKU's times with `reconciler scope reschedule`")
+		p.slip("SKUs that have different times would all get the same: select some with --sku, or move one SKU's times with `reconciler sale reschedule`")
 	}
 }
 
@@ -244,10 +244,10 @@ func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error
 	for sku, version := range open {
 		switch {
 		case !has[sku]:
-			out = append(out, fmt.Sprintf("activity %s: SKU %s is open in version %d and has none in %d, where gateways look from now on: `reconciler scope roll` takes all SKUs to one version",
+			out = append(out, fmt.Sprintf("activity %s: SKU %s is open in version %d and has none in %d, where gateways look from now on: `reconciler sale roll` takes all SKUs to one version",
 				activity, sku, version, newest))
 		case version < newest:
-			out = append(out, fmt.Sprintf("activity %s: version %d of SKU %s is still open alongside %d, whose units are not taken from it: close it; to move what is left, use `reconciler scope roll` instead of `scope create`",
+			out = append(out, fmt.Sprintf("activity %s: version %d of SKU %s is still open alongside %d, whose units are not taken from it: close it; to move what is left, use `reconciler sale roll` instead of `sale create`",
 				activity, version, sku, newest))
 		}
 	}

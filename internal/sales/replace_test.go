@@ -150,12 +150,12 @@ func TestACreationIsAppliedAlreadySoOrRefused(t *testing.T) {
 	}{
 		{nil, "a:10 b:20", "+24h", ""},
 		{nil, "a:10", "+1440m", ""},
-		{nil, "a:10", "+3h", "scope replace"},
-		{nil, "a:11", "+24h", "scope replace"},
+		{nil, "a:10", "+3h", "sale replace"},
+		{nil, "a:11", "+24h", "sale replace"},
 		{[]func(bench){later}, "a:10", "+24h", ""},
-		{[]func(bench){later}, "a:10", "+3h", "scope replace"},
-		{[]func(bench){start}, "a:11", "+24h", "scope supply"},
-		{[]func(bench){closeA}, "a:10", "+24h", "scope replace"},
+		{[]func(bench){later}, "a:10", "+3h", "sale replace"},
+		{[]func(bench){start}, "a:11", "+24h", "sale supply"},
+		{[]func(bench){closeA}, "a:10", "+24h", "sale replace"},
 		{[]func(bench){closeA, start}, "a:10", "+24h", "--reopen a"},
 		{[]func(bench){later, end}, "a:10", "+24h", "create version 2"},
 		{[]func(bench){forget}, "a:10", "+3h", "keeps its times"},
@@ -223,7 +223,7 @@ func TestACampaignIsReplacedUntilItStarts(t *testing.T) {
 	for _, starts := range []time.Duration{50 * time.Second, -time.Hour} {
 		b.moveVersion(3, starts, time.Hour)
 		_, err = replace(3, "a:12", "+200h")
-		b.wantRefused(err, "within a minute", "scope supply")
+		b.wantRefused(err, "within a minute", "sale supply")
 	}
 
 	b.moveVersion(3, time.Hour, 2*time.Hour)

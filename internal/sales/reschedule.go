@@ -212,7 +212,7 @@ func reschedulable(buckets []pgstore.RegisteredScope, instead alternatives) ([]r
 	case first.Rolled:
 		return nil, refuseTimes("version %s was rolled: reschedule version %d, which has its units", first.Scope.VersionID(), first.Successor)
 	case first.Successor != 0:
-		return nil, refuseTimes("version %s is being rolled: finish that with `%s`, or abort it with `reconciler scope roll --activity %s --abort`",
+		return nil, refuseTimes("version %s is being rolled: finish that with `%s`, or abort it with `reconciler sale roll --activity %s --abort`",
 			first.Scope.VersionID(), first.RollCommand(), first.Scope.ActivityID)
 	case len(open) == 0, !first.RetentionUntil.After(time.Now()):
 		return nil, refuseTimes("version %s is permanently closed: `%s` sells what is left of it, or create a new one", first.Scope.VersionID(), instead.roll)
@@ -231,9 +231,9 @@ func (m *Manager) purchases(ctx context.Context, scopes []reservation.Scope) (ma
 		case s.Err != nil:
 			return nil, s.Err
 		case !s.Configured():
-			return nil, fmt.Errorf("%w; `reconciler scope close %s` abandons it", &ConfigMissingError{scopes[i : i+1]}, texts.BucketFlags(scopes[i]))
+			return nil, fmt.Errorf("%w; `reconciler sale close %s` abandons it", &ConfigMissingError{scopes[i : i+1]}, texts.BucketFlags(scopes[i]))
 		case s.State == lua.StateClosed:
-			return nil, &StateError{scopes[i], "is permanently closed in Redis: run `reconciler scope close " + texts.BucketFlags(scopes[i]) + "`, so that the registry has it too"}
+			return nil, &StateError{scopes[i], "is permanently closed in Redis: run `reconciler sale close " + texts.BucketFlags(scopes[i]) + "`, so that the registry has it too"}
 		}
 		units[scopes[i].VersionID()] += s.Purchases()
 	}
@@ -253,7 +253,7 @@ func (p Rescheduled) validate(purchases int64, instead alternatives) error {
 		return refuseTimes("the end %s is not after the start %s: check the zones; +1h counts from now, not from the start", at(after.EndsAt), at(after.StartsAt))
 	case tooLong && !p.imported && time.Until(before.StartsAt) > replaceMargin:
 		return refuseTimes("the end can move to %s at most, because the sale's keys expire at %s. Until the campaign starts, you can give it other times with its list: "+
-			"`reconciler scope replace --activity %s --version %d --file FILE --starts START --ends END`", at(latest), at(before.RetentionUntil), before.ActivityID, before.Version)
+			"`reconciler sale replace --activity %s --version %d --file FILE --starts START --ends END`", at(latest), at(before.RetentionUntil), before.ActivityID, before.Version)
 	case tooLong:
 		return refuseTimes("the end can move to %s at most: the sale's keys expire at %s, and its last reservations need a day to be settled. "+
 			"For these times, roll to a new version: `%s`", at(latest), at(before.RetentionUntil), instead.roll)
@@ -314,7 +314,7 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 // lockTimes keeps a roll from copying times that are about to move. A confirmed preview waits for its double.
 func (m *Manager) lockTimes(ctx context.Context, activityID string, t Times) (unlock func(), _ error) {
 	if t.EndsWere != "" {
-		return m.postgres.LockCampaign(ctx, activityID, "scope reschedule")
+		return m.postgres.LockCampaign(ctx, activityID, "sale reschedule")
 	}
 
 	return m.postgres.LockAdjustment(ctx, activityID)

@@ -13,7 +13,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// PostgreSQL is restored to a moment before `scope roll`. The registry lacks the version that Redis sells, and shows
+// PostgreSQL is restored to a moment before `sale roll`. The registry lacks the version that Redis sells, and shows
 // the old one as open. Both are reported until the new version is imported and the old one is closed again.
 func TestRegistryRestoredToBeforeARoll(t *testing.T) {
 	t.Parallel()

@@ -121,7 +121,7 @@ func (c closing) withWayOut(ctx context.Context, failure error) error {
 		return fmt.Errorf("%w\nThe old version is CLOSED, and nothing sells until you finish the roll: `%s`. "+
 			"If that keeps failing, create a newer version with the units that your stock table has left", failure, c.roll.command())
 	case slices.ContainsFunc(rolling, inState(reservation.ScopePaused)):
-		return fmt.Errorf("%w\nThe activity stays PAUSED until you finish the roll with `%s`, or resume the old version with `reconciler scope roll --activity %s --abort`",
+		return fmt.Errorf("%w\nThe activity stays PAUSED until you finish the roll with `%s`, or resume the old version with `reconciler sale roll --activity %s --abort`",
 			failure, c.roll.command(), c.roll.ActivityID)
 	default:
 		return fmt.Errorf("%w\nTo finish the roll, run `%s`", failure, c.roll.command())

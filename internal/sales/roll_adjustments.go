@@ -130,7 +130,7 @@ func stillMoving(p transfer.Pair) error {
 	v := p.Transfer.Key
 	remedy := fmt.Sprintf("`reconciler reconcile --repair %s` finishes it", texts.VersionFlags(v))
 	if p.Held {
-		remedy = fmt.Sprintf("after `reconciler scope unhold %s`, %s", texts.VersionFlags(v), remedy)
+		remedy = fmt.Sprintf("after `reconciler sale unhold %s`, %s", texts.VersionFlags(v), remedy)
 	}
 	if !p.Transfer.IsSupply() {
 		return fmt.Errorf("a transfer is not finished: %w; %s", waitsFor(p), remedy)

@@ -12,7 +12,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// flags returns the flags of `scope roll` that say what the new version is to be. Times are absolute, so that they
+// flags returns the flags of `sale roll` that say what the new version is to be. Times are absolute, so that they
 // mean the same later.
 func (r Roll) flags() string {
 	var flags []string
@@ -64,7 +64,7 @@ func (m *Manager) alternatives(ctx context.Context, versions [][]pgstore.Registe
 		if !notAllClosed(buckets) || !b.EndsAt.After(time.Now()) {
 			r.Reopen = append(r.Reopen, b.Scope.SKUID)
 		}
-		pauses = append(pauses, "`reconciler scope pause "+texts.VersionFlags(b.Scope.VersionID())+"`")
+		pauses = append(pauses, "`reconciler sale pause "+texts.VersionFlags(b.Scope.VersionID())+"`")
 	}
 	all, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: first.ActivityID, Version: &first.Version, Live: true})
 	named := setOf(r.TimesOf)
@@ -73,7 +73,7 @@ func (m *Manager) alternatives(ctx context.Context, versions [][]pgstore.Registe
 	})
 	if len(versions) > 1 && !othersSell {
 		r.TimesOf = nil
-		pauses = []string{fmt.Sprintf("`reconciler scope pause --activity %s --version %d`", first.ActivityID, first.Version)}
+		pauses = []string{fmt.Sprintf("`reconciler sale pause --activity %s --version %d`", first.ActivityID, first.Version)}
 	}
 	return alternatives{r.command(), strings.Join(pauses, ", ")}, err
 }

@@ -280,7 +280,7 @@ func TestRollRefuses(t *testing.T) {
 	}
 }
 
-// A version made by `scope create` has its own units.
+// A version made by `sale create` has its own units.
 // A roll must not mistake it for a version that it began, and must leave the old one alone.
 func TestRollToACreatedVersion(t *testing.T) {
 	t.Parallel()

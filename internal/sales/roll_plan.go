@@ -129,7 +129,7 @@ func (m *Manager) nextVersion(ctx context.Context, r Roll, registered []pgstore.
 		return 0, err
 	}
 	if known && current > newest {
-		return 0, fmt.Errorf("version %d of activity %s is on sale in Redis and not registered: `reconciler scope import` it first", current, r.ActivityID)
+		return 0, fmt.Errorf("version %d of activity %s is on sale in Redis and not registered: `reconciler sale import` it first", current, r.ActivityID)
 	}
 	if r.To != 0 {
 		return r.To, nil
@@ -326,7 +326,7 @@ func (r Roll) present(v ending, snapshots []redisstore.Snapshot) (scopes []reser
 	case len(lost) > 0 && v.begun:
 		return nil, 0, fmt.Errorf("%w; restore Redis, or add --leave-lost to abandon them", &ConfigMissingError{lost})
 	case len(lost) > 0:
-		return nil, 0, fmt.Errorf("%w; `reconciler scope close %s --lost` abandons them", &ConfigMissingError{lost}, texts.VersionFlags(v.last.VersionID))
+		return nil, 0, fmt.Errorf("%w; `reconciler sale close %s --lost` abandons them", &ConfigMissingError{lost}, texts.VersionFlags(v.last.VersionID))
 	}
 	return scopes, left, nil
 }

@@ -140,7 +140,7 @@ func (m *Manager) refuseHeld(ctx context.Context, r Roll, refs []reservation.Ref
 	}
 	for scope, ids := range byScope {
 		if slices.Contains(held, scope) {
-			return fmt.Errorf("%w, and SKU %s is on hold. The sale stays open. Run `reconciler scope unhold %s`, then `%s`",
+			return fmt.Errorf("%w, and SKU %s is on hold. The sale stays open. Run `reconciler sale unhold %s`, then `%s`",
 				ErrUndecided, scope.SKUID, texts.BucketFlags(scope), r.command())
 		}
 		if i := slices.IndexFunc(tasks, func(t pgstore.Task) bool { return holds(t, scope, ids) }); i >= 0 {

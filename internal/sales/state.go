@@ -133,7 +133,7 @@ func (m *Manager) checkRegistered(ctx context.Context, scopes, lost []reservatio
 		}
 		if i := slices.IndexFunc(chosen, inState(reservation.ScopeClosed)); i >= 0 && target != lua.StateClosed {
 			return nil, &StateError{chosen[i].Scope, fmt.Sprintf("was permanently closed and cannot become %s. Redis has lost that, and may sell units "+
-				"that belong to a newer version: run `reconciler scope close %s` again", target, texts.BucketFlags(chosen[i].Scope))}
+				"that belong to a newer version: run `reconciler sale close %s` again", target, texts.BucketFlags(chosen[i].Scope))}
 		}
 		if err := refuseRebuilding(chosen); err != nil && target == lua.StateActive {
 			return nil, err
@@ -171,7 +171,7 @@ func movable(scopes []reservation.Scope, snapshots []redisstore.Snapshot, target
 		case s.State == target:
 		case s.State == lua.StatePrepared && target == lua.StatePaused:
 			errs = append(errs, &StateError{scopes[i], "is PREPARED and cannot become PAUSED. It sells nothing. If a failover took it back there, " +
-				"run `reconciler scope resume " + texts.BucketFlags(scopes[i]) + "` and pause it at once; it sells in between"})
+				"run `reconciler sale resume " + texts.BucketFlags(scopes[i]) + "` and pause it at once; it sells in between"})
 		case !slices.Contains(allowed[target], s.State):
 			errs = append(errs, &StateError{scopes[i], fmt.Sprintf("is %s and cannot become %s", s.State, target)})
 		default:
@@ -283,7 +283,7 @@ func (m *Manager) refuseForeignClose(ctx context.Context, scopes []reservation.S
 	}
 	if objection := notes.Objection(); objection != "" {
 		return fmt.Errorf("%w: %s. The sale may be another environment's, and closing would permanently end it for its buyers, so nothing was changed. "+
-			"Correct postgres.url, or pause the sale; to close it anyway, repeat your `scope close` command with --force", pgauthority.ErrOtherServer, objection)
+			"Correct postgres.url, or pause the sale; to close it anyway, repeat your `sale close` command with --force", pgauthority.ErrOtherServer, objection)
 	}
 	return nil
 }
@@ -327,7 +327,7 @@ func (m *Manager) closeScopes(ctx context.Context, scopes []reservation.Scope, a
 			return nil, err
 		}
 		if registered.ConfirmedAt.IsZero() {
-			return nil, &StateError{scope, "was never confirmed: there is nothing to close; run `reconciler scope create` again"}
+			return nil, &StateError{scope, "was never confirmed: there is nothing to close; run `reconciler sale create` again"}
 		}
 	}
 	if len(there) > 0 {

@@ -147,12 +147,12 @@ func (c *coverage) saleFlags(name, selector, flags string) string {
 	switch name {
 	case "reconcile", "transfer list":
 		return c.activityFlag()
-	case "scope show", "scope import":
+	case "sale show", "sale import":
 		c.only(covers)
 		return fmt.Sprintf(" --activity %s --version %d", first.ActivityID, first.Version)
-	case "scope pause", "scope resume", "scope reschedule", "scope close":
+	case "sale pause", "sale resume", "sale reschedule", "sale close":
 		// Closing is final, so it must not reach a bucket that is not affected.
-		oneBucket := name == "scope close" && selector == "{bucket}"
+		oneBucket := name == "sale close" && selector == "{bucket}"
 		commands := SKUFlags(c.only(func(s reservation.Scope) bool { return covers(s) && (!oneBucket || s.Bucket == first.Bucket) }), selector == "{bucket}")
 		return " " + strings.Join(commands, flags+" && reconciler "+name+" ")
 	default:

@@ -20,7 +20,7 @@ func TestAdviceCoversEverySKU(t *testing.T) {
 	tags := skuTags(20)
 	unfilled := regexp.MustCompile(`TASK|ACTIVITY|--sku SKU|\{`)
 	forOne := regexp.MustCompile(`task (approve|resolve|reject) 12\b|--sku s0 `)
-	noBulkForm := regexp.MustCompile(`scope (supply|unhold) |--reservation `)
+	noBulkForm := regexp.MustCompile(`sale (supply|unhold) |--reservation `)
 	for _, name := range texts.Kinds() {
 		id, cause, _ := strings.Cut(name, "/")
 		steps := texts.Sentences(texts.Kind(id, texts.About{Cause: cause, Scope: tags[0], Task: "12", Alike: tags}).Steps...)
@@ -52,10 +52,10 @@ func TestBulkCommands(t *testing.T) {
 		{"release_storm", texts.About{Task: "12", Alike: []string{"a:8:s:x:v:1:b:0"}}, "--kind release_storm --max N", "7 --max"},
 		{"orphan_member", texts.About{}, "approve --kind orphan_member --scope " + two[0], "TASK"},
 		{"order_missing", texts.About{Task: "12", Alike: two}, `resolve --kind order_missing --activity 7 --reason "why"`, repeat},
-		{"count_drift", texts.About{Alike: two}, "scope pause --activity 7 --sku s0,s1 --version 2 --bucket 0`", repeat},
+		{"count_drift", texts.About{Alike: two}, "sale pause --activity 7 --sku s0,s1 --version 2 --bucket 0`", repeat},
 		{"count_drift", texts.About{Alike: skuTags(2000)}, ",s1999,", repeat},
 		{"count_drift", texts.About{Alike: []string{"a:7:s:s1:v:3:b:0"}}, repeat, "s0,s1"},
-		{"state_regressed", texts.About{Alike: []string{"a:7:s:s1:v:2:b:1"}}, "scope close --activity 7 --sku s0 --version 2 --bucket 0`", "close --activity 7 --sku s0,"},
+		{"state_regressed", texts.About{Alike: []string{"a:7:s:s1:v:2:b:1"}}, "sale close --activity 7 --sku s0 --version 2 --bucket 0`", "close --activity 7 --sku s0,"},
 		{"return_storm", texts.About{Task: "12", Alike: two, OneByOne: true}, repeat, "resolve --kind"},
 		{"oversold", texts.About{Task: "12", Alike: two, Past: true}, "resolve --kind oversold --activity 7", repeat},
 		{"malformed_reservation", texts.About{Example: "r1"}, "show reservation r1`", "RESERVATION"},
@@ -92,7 +92,7 @@ func TestTheAdvisedPauseNamesEverySKUInArgumentsThatLinuxTakes(t *testing.T) {
 		steps := texts.Sentences(texts.Kind("count_drift", texts.About{Scope: tags[0], Alike: tags}).Steps...).EN
 
 		named := 0
-		for _, list := range regexp.MustCompile(`scope pause --activity 7 --sku (\S+)`).FindAllStringSubmatch(steps, -1) {
+		for _, list := range regexp.MustCompile(`sale pause --activity 7 --sku (\S+)`).FindAllStringSubmatch(steps, -1) {
 			named += strings.Count(list[1], ",") + 1
 			if len(list[1]) >= 128<<10 {
 				t.Errorf("an argument has %d bytes", len(list[1]))

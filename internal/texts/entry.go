@@ -156,7 +156,7 @@ func RollCommand(activityID string, version int64, flags string) string {
 	if version != 0 {
 		flags = fmt.Sprintf("--version %d %s", version, flags)
 	}
-	return strings.TrimSpace("reconciler scope roll --activity " + activityID + " " + flags)
+	return strings.TrimSpace("reconciler sale roll --activity " + activityID + " " + flags)
 }
 
 // RebuildCommand starts or continues the rebuild of an activity's lost buckets.

@@ -109,7 +109,7 @@ func TestPauseStepNamesTheStepThatPauses(t *testing.T) {
 	for id := range texts.All()["kinds"] {
 		kind, cause, _ := strings.Cut(id, "/")
 		e := texts.Kind(kind, texts.About{Cause: cause})
-		want := 1 + slices.IndexFunc(e.Steps, func(step texts.Text) bool { return strings.Contains(step.EN, "`reconciler scope pause ") })
+		want := 1 + slices.IndexFunc(e.Steps, func(step texts.Text) bool { return strings.Contains(step.EN, "`reconciler sale pause ") })
 		if e.PauseStep != want {
 			t.Errorf("kinds.yaml, %s: pause_step is %d, want %d", id, e.PauseStep, want)
 		}

@@ -234,13 +234,13 @@ func (r SupplyRequest) scopes(b Books) ([]reservation.Scope, error) {
 		switch state := b.Buckets[bucket.ID].State; {
 		case r.Bucket != nil && *r.Bucket != bucket.ID:
 		case bucket.Held:
-			obstacle = fmt.Sprintf("bucket %d is on hold: see `reconciler scope list`", bucket.ID)
+			obstacle = fmt.Sprintf("bucket %d is on hold: see `reconciler sale list`", bucket.ID)
 		case !takesPart(bucket.State, false):
 			obstacle = fmt.Sprintf("bucket %d is %s, and must be ACTIVE or PAUSED", bucket.ID, bucket.State)
 		case !takesPart(state, false):
 			obstacle = fmt.Sprintf("bucket %d is %s in Redis, and must be ACTIVE or PAUSED", bucket.ID, state)
 		case rows >= MostPerBucket:
-			obstacle = fmt.Sprintf("bucket %d has reached the limit of %d transfers and stock adjustments: `reconciler scope roll --activity %s` resets the count", bucket.ID, MostPerBucket, r.Key.ActivityID)
+			obstacle = fmt.Sprintf("bucket %d has reached the limit of %d transfers and stock adjustments: `reconciler sale roll --activity %s` resets the count", bucket.ID, MostPerBucket, r.Key.ActivityID)
 		default:
 			scopes = append(scopes, r.Key.Scope(bucket.ID))
 		}
@@ -264,7 +264,7 @@ func (p *Planner) refuseAfterEnd(ctx context.Context, b Books, scopes []reservat
 			return d.Err
 		}
 	}
-	return refuseAdjustment("the sale has ended, so nobody could buy the units: first give it a new end with `reconciler scope reschedule --activity %s --sku %s --version %d --ends TIME`",
+	return refuseAdjustment("the sale has ended, so nobody could buy the units: first give it a new end with `reconciler sale reschedule --activity %s --sku %s --version %d --ends TIME`",
 		scopes[0].ActivityID, scopes[0].SKUID, scopes[0].Version)
 }
 

@@ -43,7 +43,7 @@ func (b Books) CheckLevel() error {
 		return err
 	}
 	if len(b.Adjustable()) == 0 {
-		return refuseAdjustment("every bucket is closed, damaged or on hold: see `reconciler scope list`")
+		return refuseAdjustment("every bucket is closed, damaged or on hold: see `reconciler sale list`")
 	}
 	return nil
 }

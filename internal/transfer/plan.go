@@ -111,7 +111,7 @@ func (p *Planner) open(ctx context.Context, r Request) (Books, error) {
 		return Books{}, err
 	}
 	if len(versions) != 1 {
-		return Books{}, r.refuse("no such version is registered, or its retention is over: see `reconciler scope list`")
+		return Books{}, r.refuse("no such version is registered, or its retention is over: see `reconciler sale list`")
 	}
 	return Reader{p.Journal, p.Stocks}.Books(ctx, versions)[0], nil
 }

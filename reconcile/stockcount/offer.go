@@ -225,7 +225,7 @@ func (c *Counter) Offers(ctx context.Context, asks ...OfferAsk) ([]Offer, error)
 	for i, a := range asks {
 		count, known := registered[a.VersionID]
 		if !known {
-			return nil, fmt.Errorf("%w: %s is not registered, or its retention is over: see `reconciler scope list`", ErrNoOffer, a.VersionID)
+			return nil, fmt.Errorf("%w: %s is not registered, or its retention is over: see `reconciler sale list`", ErrNoOffer, a.VersionID)
 		}
 		count.OfferAsk = a
 		counts[i] = count

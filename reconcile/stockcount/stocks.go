@@ -27,7 +27,7 @@ func (c *Counter) ReadFields(ctx context.Context, scopes []*ScopeReading) {
 func (s *ScopeReading) lacks(missing []string) string {
 	text := strings.Join(missing, ", ") + " missing"
 	if !s.Bucket.Confirmed {
-		text += ": the scope was registered but never confirmed, run `reconciler scope create` again"
+		text += ": the scope was registered but never confirmed, run `reconciler sale create` again"
 	}
 	return text
 }

@@ -144,7 +144,7 @@ func (p *play) createActivity(ctx context.Context) error {
 	for _, command := range [][]string{
 		{"migrate", "up", "--with-reference"},
 		{
-			"scope", "create", "--activity", a.ActivityID, "--sku", a.SKUID, "--version", strconv.FormatInt(a.Version, 10),
+			"sale", "create", "--activity", a.ActivityID, "--sku", a.SKUID, "--version", strconv.FormatInt(a.Version, 10),
 			"--total", strconv.FormatInt(a.Total, 10), "--buckets", strconv.FormatInt(a.Buckets, 10),
 			"--starts", "now", "--ends", "+30m", "--retention", "1h", "--allow-small",
 		},

@@ -316,7 +316,7 @@ func TestEventsCarryAdvice(t *testing.T) {
 		stop := o.run(r.server.URL, o.store.Tasks, func(o *notify.WebhookOptions) { o.Language = lang })
 		stacktest.Eventually(t, r.takes("task_opened invariant_broken"))
 		stop()
-		if a := r.taken[0].Advice; a.Title != title || !strings.Contains(a.Steps[0], "scope pause --activity 1 --sku 2 --version 3 --bucket 0") {
+		if a := r.taken[0].Advice; a.Title != title || !strings.Contains(a.Steps[0], "sale pause --activity 1 --sku 2 --version 3 --bucket 0") {
 			t.Errorf("in %q: %+v", lang, a)
 		}
 	}

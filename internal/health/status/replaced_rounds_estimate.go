@@ -14,7 +14,7 @@ import (
 // maxCountAge lets one quick reconciliation be late.
 const maxCountAge = 3 * time.Minute
 
-// roundsEstimate stands in for a count of a SKU's orders. Its error is harmless, because `scope supply` checks the row again.
+// roundsEstimate stands in for a count of a SKU's orders. Its error is harmless, because `sale supply` checks the row again.
 type roundsEstimate struct {
 	orders  map[reservation.VersionID]figures.Orders
 	holding map[reservation.VersionID]int64 // the decided reservations that hold a unit now

@@ -12,7 +12,7 @@ import (
 func TestTheNoticeAfterARollStatesTheFacts(t *testing.T) {
 	t.Parallel()
 
-	const add = "`reconciler scope supply --activity a --sku s --version 2 "
+	const add = "`reconciler sale supply --activity a --sku s --version 2 "
 
 	for name, c := range map[string]struct {
 		row          *ledger.Row

@@ -110,7 +110,7 @@ func TestOnlyAnOpenVersionIsAdvisedToAddStock(t *testing.T) {
 			f.Scopes[i].State = reservation.ScopeClosed
 		}
 		advice := f.shortageAdvice(f.Scopes[0].Scope.VersionID()).EN
-		if strings.Contains(advice, "scope supply") != (closed < len(f.Scopes)) {
+		if strings.Contains(advice, "sale supply") != (closed < len(f.Scopes)) {
 			t.Errorf("%d of %d buckets are closed: %s", closed, len(f.Scopes), advice)
 		}
 	}

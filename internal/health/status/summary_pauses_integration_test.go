@@ -29,7 +29,7 @@ func TestARollIsRecognizedBeforeTheCopyOfTheRegistryShowsIt(t *testing.T) {
 		if err := f.readRolls(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if next := f.summary().Next.Detail.EN; !strings.Contains(next, "scope roll --activity a --version 2") {
+		if next := f.summary().Next.Detail.EN; !strings.Contains(next, "sale roll --activity a --version 2") {
 			t.Errorf("%s: %s", state, next)
 		}
 	}

@@ -43,7 +43,7 @@ func (f *facts) roll(state lua.State, running bool, ago time.Duration) {
 }
 
 func TestOnlyAPauseThatNobodyChoseIsAnIncident(t *testing.T) {
-	const finish = "`reconciler scope roll --activity a --version 2 --buckets 4`"
+	const finish = "`reconciler sale roll --activity a --version 2 --buckets 4`"
 	for name, c := range map[string]struct {
 		level, stopped, next, notifies string
 		change                         func(*facts)
@@ -120,7 +120,7 @@ func TestARollThatWasInterruptedBeforeItsPauseIsNamedOnce(t *testing.T) {
 		f.noteRoll(slices.Clone(f.Scopes), c.running)
 
 		h := f.summary()
-		if len(h.Notices) != c.want || (c.want > 0 && (h.Level != Good || !strings.Contains(h.Notices[0].EN, "scope roll --activity a --version 2"))) {
+		if len(h.Notices) != c.want || (c.want > 0 && (h.Level != Good || !strings.Contains(h.Notices[0].EN, "sale roll --activity a --version 2"))) {
 			t.Errorf("%s: %s, with the notices %q", name, h.Level, h.Notices)
 		}
 		if c.want > 0 && !strings.Contains(h.Next.Short.EN, "unfinished") {

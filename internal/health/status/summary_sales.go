@@ -122,7 +122,7 @@ func salePath(id reservation.VersionID) string {
 
 func (s *sales) stop(id reservation.VersionID, p Problem) {
 	p.Path = salePath(id)
-	p.Command = cmp.Or(p.Command, "reconciler scope show "+texts.VersionFlags(id))
+	p.Command = cmp.Or(p.Command, "reconciler sale show "+texts.VersionFlags(id))
 	stopped := Stopped{id, p.Title, p.Path, p.Command, p.deliberate()}
 	p.Title, p.version = in(p.Title, id), id
 	if p.deliberate() {
@@ -191,7 +191,7 @@ func incomplete(b stores.LiveBucket) bool { return b.Redis.Incomplete }
 // uncompleted explains a rebuilt bucket whose state was changed by a tool that cannot complete it.
 func uncompleted(command string, scope reservation.Scope) Problem {
 	return Problem{
-		Title: texts.Say("problem.uncompleted"), Step: texts.Say("problem.uncompleted_step", "command", "reconciler scope "+command+" "+texts.BucketFlags(scope)),
+		Title: texts.Say("problem.uncompleted"), Step: texts.Say("problem.uncompleted_step", "command", "reconciler sale "+command+" "+texts.BucketFlags(scope)),
 		rank: rankSale, kind: "uncompleted",
 	}
 }

@@ -80,7 +80,7 @@ func TestSummaryOfWhatBuyersSuffer(t *testing.T) {
 			blocked(f)
 			f.addTask("returns_waiting", "sold_above_orders", 3)
 		}},
-		{"a held return names its sale", Warn, "run `reconciler scope unhold --activity a --sku s --version 1`", 1, func(f *facts) {
+		{"a held return names its sale", Warn, "run `reconciler sale unhold --activity a --sku s --version 1`", 1, func(f *facts) {
 			blocked(f)
 			f.seen.Reselling[0].Reason = "scope_held"
 		}},

@@ -84,7 +84,7 @@ func TestALostVersionIsImportedBeforeAnybodyWaitsForItsHalt(t *testing.T) {
 		f.addTask(reservation.TaskUnregisteredScope, cause, 1)
 		f.tasks[1].Scope = reservation.Scope{ActivityID: "a", SKUID: "s", Version: 2}.Tag()
 
-		if next := f.summary().Next.Detail.EN; !strings.Contains(next, "scope import") {
+		if next := f.summary().Next.Detail.EN; !strings.Contains(next, "sale import") {
 			t.Errorf("%s: %s", cause, next)
 		}
 	}

@@ -64,9 +64,9 @@ func TestStatusSummary(t *testing.T) {
 			f.addBucket("s", 2, 0)
 			f.Snapshots[0].State, f.current["a"] = lua.StatePaused, 2
 		}},
-		{"a newer version hides the sale", Bad, "Gateways use version 20", "scope list", func(f *facts) { f.current["a"] = 20 }},
-		{"one bucket is paused", Bad, "paused in 1 of 2 buckets", "scope resume", func(f *facts) { f.Snapshots[1].State = lua.StatePaused }},
-		{"damage outranks a pause", Bad, "do not add up in 1 of 2", "scope pause --activity a --sku s --version 1 --bucket 1", func(f *facts) {
+		{"a newer version hides the sale", Bad, "Gateways use version 20", "sale list", func(f *facts) { f.current["a"] = 20 }},
+		{"one bucket is paused", Bad, "paused in 1 of 2 buckets", "sale resume", func(f *facts) { f.Snapshots[1].State = lua.StatePaused }},
+		{"damage outranks a pause", Bad, "do not add up in 1 of 2", "sale pause --activity a --sku s --version 1 --bucket 1", func(f *facts) {
 			f.Snapshots[0].State, f.Snapshots[1].Available = lua.StatePaused, 5
 		}},
 		{"damage and its task are one thing", Bad, "1 thing needs you.", "task approve 1", func(f *facts) {
@@ -183,7 +183,7 @@ func TestALineStartsWithItsProblem(t *testing.T) {
 	}
 }
 
-// scope list shows the availability, the console the status, and the first line counts the stopped sales.
+// sale list shows the availability, the console the status, and the first line counts the stopped sales.
 func TestSaleFollowsAvailability(t *testing.T) {
 	for name, c := range map[string]struct {
 		bucket stores.Availability

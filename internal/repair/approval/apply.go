@@ -15,7 +15,7 @@ import (
 )
 
 // ErrHeld means that an operator holds the scope, so nothing in it may change.
-var ErrHeld = errors.New("the scope is held: see `reconciler scope list`")
+var ErrHeld = errors.New("the scope is held: see `reconciler sale list`")
 
 // applyPage is kept small, so that little time passes between checking a reservation and changing it.
 const applyPage = 50

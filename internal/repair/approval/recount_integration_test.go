@@ -142,7 +142,7 @@ func TestRecountBesideABrokenSibling(t *testing.T) {
 	s.redis.Set(t.Context(), reservation.DefaultKeyspace.Stock(sibling), "no hash", 0)
 	advises("reconciler reconcile " + texts.BucketFlags(sibling))
 	s.redis.Del(t.Context(), reservation.DefaultKeyspace.Stock(sibling), reservation.DefaultKeyspace.Meta(sibling))
-	advises("reconciler scope close " + texts.VersionFlags(sibling.VersionID()))
+	advises("reconciler sale close " + texts.VersionFlags(sibling.VersionID()))
 }
 
 // One transfer is in transit, and another has lost its row. The units in transit still count towards the sum.

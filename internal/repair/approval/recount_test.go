@@ -68,7 +68,7 @@ func (s *shop) opened(kind string) pgstore.Task {
 	return tasks[0]
 }
 
-// setState is `scope pause` or `scope resume`.
+// setState is `sale pause` or `sale resume`.
 func (s *shop) setState(from, to lua.State) {
 	s.t.Helper()
 	b := s.runner.Batch()
@@ -140,7 +140,7 @@ func TestRecountOfABrokenInvariant(t *testing.T) {
 			task := s.opened(reconcile.CheckInvariantBroken)
 
 			plan := s.show(task, all)
-			if len(plan.Proposals) != 1 || plan.Proposals[0].Action != approval.None || !strings.Contains(plan.Proposals[0].Why.EN, "scope pause --activity "+s.scope.ActivityID) {
+			if len(plan.Proposals) != 1 || plan.Proposals[0].Action != approval.None || !strings.Contains(plan.Proposals[0].Why.EN, "sale pause --activity "+s.scope.ActivityID) {
 				t.Fatalf("while it sells: %+v", plan.Proposals)
 			}
 			wantOutcomes(t, s.mustApprove(task, all), map[approval.Outcome]int{approval.Nothing: 1})

@@ -55,7 +55,7 @@ func TestLostOrdersAreResentOnlyAsFarAsTheShopHasStock(t *testing.T) {
 	}
 
 	plan, err := s.approver.Propose(t.Context(), task, approval.Selection{Action: approval.Resend, Max: 3, Many: true})
-	if err != nil || !strings.Contains(plan.Warning.EN, "scope pause") {
+	if err != nil || !strings.Contains(plan.Warning.EN, "sale pause") {
 		t.Fatalf("as many as fit: %v, with the warning %q", err, plan.Warning.EN)
 	}
 	if _, err := s.approver.Apply(t.Context(), plan, alice); err != nil || len(mq.sent) != 3 {

@@ -193,10 +193,10 @@ func TestTheDaemonCompletesWhatOtherToolsHaveChanged(t *testing.T) {
 	s.lose(b...)
 	s.rebuild(rebuild.Blocked, rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Rebuilt, rebuild.Rebuilt)
 	s.must(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Meta(b[1]), "state", "CLOSED").Err())
-	s.wantText(s.nextStep(), "scope close --activity "+s.activity+" --sku closed")
+	s.wantText(s.nextStep(), "sale close --activity "+s.activity+" --sku closed")
 	s.must(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Meta(b[0]), "state", "ACTIVE").Err())
 	s.must(s.Postgres.Registry.PauseScopes(s.ctx, b[2:3], pgstore.PauseOfSKU, "an older command", "wrong price"))
-	s.wantText(s.nextStep(), "scope resume --activity "+s.activity+" --sku resumed")
+	s.wantText(s.nextStep(), "sale resume --activity "+s.activity+" --sku resumed")
 
 	s.work(daemon.JobSales)
 	for i, want := range []string{queued, notActive, notActive, busy, busy} {

@@ -221,7 +221,7 @@ func TestWhatKeepsASalePaused(t *testing.T) {
 	s.wantStock("PAUSED 10/10, ACTIVE 0/10, PAUSED 0/10, PAUSED 10/10, ACTIVE 9/10", all...)
 	s.wantText(plan.Versions[0].Detail, "offers_too_many")
 	s.wantText(plan.Versions[2].Detail, "deficit")
-	s.wantText(plan.Versions[0].Detail, "reconciler scope resume --activity "+s.activity+" --sku a --version 1")
+	s.wantText(plan.Versions[0].Detail, "reconciler sale resume --activity "+s.activity+" --sku a --version 1")
 	s.must(s.sales.Change(s.ctx, lowered, lua.StateActive, "alice", "as advised"))
 }
 

@@ -39,7 +39,7 @@ func TestARefusedSKUDoesNotStopTheOthers(t *testing.T) {
 		"orders":       {says: partly, damage: evict, prepare: func(b buckets) { s.sell(b[0], 1) }},
 		"reservations": {says: partly, damage: evict, prepare: func(b buckets) { s.buyer(b[0]).Reserve(t, s.scripts, time.Hour) }},
 		"markers":      {says: partly, damage: evict, prepare: func(b buckets) { s.transfer(b[0], b[1], 1) }},
-		"held":         {says: "scope unhold", prepare: func(b buckets) { s.must(s.Postgres.Registry.HoldScopes(s.ctx, b[:1], "bob", "looking")) }},
+		"held":         {says: "sale unhold", prepare: func(b buckets) { s.must(s.Postgres.Registry.HoldScopes(s.ctx, b[:1], "bob", "looking")) }},
 		"sibling":      {says: "Delete its damaged key", prepare: func(b buckets) { s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Stock(b[1]), "available", "many") }},
 		"expired": {says: "retention has ended", prepare: func(buckets) {
 			s.exec(`UPDATE seckill.scope SET ends_at = now(), retention_until = now() + interval '59 seconds' WHERE sku_id = 'expired'`)
@@ -259,7 +259,7 @@ func TestAHoldStopsARunningRebuild(t *testing.T) {
 	s.lose(b...)
 	s.before(rebuild.Reopen, func() { s.must(s.Postgres.Registry.HoldScopes(s.ctx, b, "bob", "wrong Redis")) })
 	_, err := s.run()
-	s.wantText(err, "scope unhold")
+	s.wantText(err, "sale unhold")
 	s.wantStock("PAUSED 10/10", b...)
 }
 

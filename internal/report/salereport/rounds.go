@@ -10,7 +10,7 @@ import (
 // kindReplaced is the kind of the [Adjustment] that lists a replaced round's unsold units.
 const kindReplaced = "replaced"
 
-// round is the versions of a SKU that rolls have joined. Each `scope create` begins another.
+// round is the versions of a SKU that rolls have joined. Each `sale create` begins another.
 type round struct {
 	last     *version
 	units    figures.Units

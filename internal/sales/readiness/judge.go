@@ -194,7 +194,7 @@ func judgeBuckets(sales []Sale) (all []Finding) {
 		case stores.Paused:
 			all = append(all, s.finding(Buckets, NotReady, texts.Say("ready.paused"), texts.Say("ready.paused_step", "flags", flags)))
 		default:
-			all = append(all, s.finding(Buckets, NotReady, texts.Say("ready.not_open"), texts.Say("status.details", "command", "reconciler scope show "+flags)))
+			all = append(all, s.finding(Buckets, NotReady, texts.Say("ready.not_open"), texts.Say("status.details", "command", "reconciler sale show "+flags)))
 		}
 	}
 

@@ -71,7 +71,7 @@ func (p Plan) shopSettings(databaseZone string) string {
 		"\n" + p.comment(texts.Say("adopt.config_reselling")) + "# returns:\n#   enabled: true\n"
 }
 
-// discovery imports the sales that the shop creates without `scope create`. A shop that starts with the gateway service
+// discovery imports the sales that the shop creates without `sale create`. A shop that starts with the gateway service
 // has none, because the service cannot sell them. Any other may only be between two sales.
 func (p Plan) discovery() string {
 	switch {

@@ -99,7 +99,7 @@ func Run(ctx context.Context, o Options, plan func(*Result, *pgstore.Shop) error
 		if !tracing || !l.Filter.All() {
 			return nil, l.noSale()
 		}
-		steps = nil // the first sale may be made with `scope create`, which needs the installation
+		steps = nil // the first sale may be made with `sale create`, which needs the installation
 	}
 	if tracing {
 		steps = append(steps, l.traceSelect)

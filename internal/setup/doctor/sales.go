@@ -42,7 +42,7 @@ func examineSales(ctx context.Context, c config.Config, registry *pgstore.Store)
 	for _, sale := range found.Sales {
 		if id := sale.VersionID(); sale.Ours {
 			r.add(check, Warning, fmt.Sprintf("%s belongs to this database and is not registered: its stuck reservations are not recovered and its stock is not reconciled", id),
-				"run `reconciler scope import "+texts.VersionFlags(id)+"`, or set scopes.discover: import")
+				"run `reconciler sale import "+texts.VersionFlags(id)+"`, or set scopes.discover: import")
 		} else if others++; others <= otherSalesNamed {
 			r.note(check, render.SaleText(sale.UnregisteredSale).EN)
 		}

@@ -162,7 +162,7 @@ func (rd *Reader) shortBuckets(ctx context.Context, v reservation.VersionID, o s
 }
 
 // ErrNotLive means that a version has no books.
-var ErrNotLive = errors.New("is not registered, or its retention is over: see `reconciler scope list`")
+var ErrNotLive = errors.New("is not registered, or its retention is over: see `reconciler sale list`")
 
 // NotLive is the [ErrNotLive] of a version.
 func NotLive(v reservation.VersionID) error {

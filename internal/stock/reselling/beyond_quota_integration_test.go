@@ -75,7 +75,7 @@ func TestCoveredLatePaymentsAreOnlyANotice(t *testing.T) {
 
 				printed := s.printStored(report, "table")
 				s.equal("the notice is in "+printed, strings.Contains(printed, "late payments exceed the quota"), true)
-				for _, wrong := range []string{"scope pause", "recount", "--add", "--repair"} {
+				for _, wrong := range []string{"sale pause", "recount", "--add", "--repair"} {
 					s.equal(wrong+" is in "+printed, strings.Contains(printed, wrong), false)
 				}
 			}

@@ -127,7 +127,7 @@ func (s *sale) openTasks() string {
 	return s.text(`SELECT string_agg(kind || ' ' || cause, ', ') FROM seckill.manual_task WHERE state = 'open'`)
 }
 
-// adjust is `scope supply` with --add, or below zero with --withdraw.
+// adjust is `sale supply` with --add, or below zero with --withdraw.
 func (s *sale) adjust(scope reservation.Scope, units int64) error {
 	request := transfer.SupplyRequest{Key: scope.VersionID(), Units: units, Actor: "alice", Reason: "test"}
 	_, err := s.operator().Adjustment(s.t.Context(), sales.Adjustment{SupplyRequest: request})

@@ -363,8 +363,8 @@ SeckillTransferStuck:
       zh: 尚未调出的可以取消：`reconciler transfer cancel TRANSFER --reason "理由"`。
     - en: >-
         A stock withdrawal from a sold-out sale waits until a unit is released. Resolve the sale's open tasks. Once the sale
-        is over, close it to clear the alert: `reconciler scope close --activity ACTIVITY --sku SKU --version VERSION`.
-      zh: 售罄后发起的减库存要等到有库存回补才能完成。请先处理该秒杀的未结任务；秒杀结束后将其关闭，告警即可解除：`reconciler scope close --activity ACTIVITY --sku SKU --version VERSION`。
+        is over, close it to clear the alert: `reconciler sale close --activity ACTIVITY --sku SKU --version VERSION`.
+      zh: 售罄后发起的减库存要等到有库存回补才能完成。请先处理该秒杀的未结任务；秒杀结束后将其关闭，告警即可解除：`reconciler sale close --activity ACTIVITY --sku SKU --version VERSION`。
   wait:
     en: Safe to wait unless one of those tasks is open.
     zh: 没有上述任务时可以等。
@@ -733,14 +733,14 @@ SeckillCatalogMismatch:
     en: The gateway lacks the version on sale, or has the wrong bucket count. Buyers are refused while units are left.
     zh: 网关缺少当前在售的版本，或桶数有误。库存尚有剩余，用户却被拒绝。
   steps:
-    - en: Find the activity and SKU in the gateway's log, in the error of `Follow` or of a request. `reconciler scope list` shows their buckets.
-      zh: 在网关日志中，从 `Follow` 或请求返回的错误里找到活动和 SKU。`reconciler scope list` 会列出它们的库存桶。
+    - en: Find the activity and SKU in the gateway's log, in the error of `Follow` or of a request. `reconciler sale list` shows their buckets.
+      zh: 在网关日志中，从 `Follow` 或请求返回的错误里找到活动和 SKU。`reconciler sale list` 会列出它们的库存桶。
     - en: If the `kind` label is `version`, add that version to the catalog of every gateway, with its bucket count and a new secret.
       zh: '`kind` 标签为 `version`：把该版本加入每个网关的目录，写明桶数并使用新密钥。'
     - en: >-
-        For `buckets`, list the next version with the right count, then run `reconciler scope roll`. Correct the running version only if
+        For `buckets`, list the next version with the right count, then run `reconciler sale roll`. Correct the running version only if
         it has no buyers yet: another count moves them to other buckets, where they can reserve again.
-      zh: '`buckets`：在目录中加入下一个版本并写对桶数，再执行 `reconciler scope roll`。只有尚无用户购买时才可直接修正当前版本：桶数一变，用户会落到别的桶，可以再次预占。'
+      zh: '`buckets`：在目录中加入下一个版本并写对桶数，再执行 `reconciler sale roll`。只有尚无用户购买时才可直接修正当前版本：桶数一变，用户会落到别的桶，可以再次预占。'
     - en: If the error says that the sale `must be listed`, Redis has no bucket count for it. Use a listed catalog, or roll the sale.
       zh: 错误中含有 `must be listed`：Redis 中没有该秒杀的桶数。请改用列表式目录，或切换到新版本。
   wait:
@@ -836,8 +836,8 @@ SeckillSaleNotFound:
     en: Every buyer of that sale gets `SYSTEM_BUSY` from this gateway. No unit is lost.
     zh: 该秒杀的所有用户在这个网关上都收到 `SYSTEM_BUSY`。库存不会丢。
   steps:
-    - en: Search the gateway's log for `cannot find`, which names the activity, the SKU and the cause. Then run `reconciler scope list`.
-      zh: 在网关日志中搜索 `cannot find`，其中有活动、SKU 和原因。然后执行 `reconciler scope list`。
+    - en: Search the gateway's log for `cannot find`, which names the activity, the SKU and the cause. Then run `reconciler sale list`.
+      zh: 在网关日志中搜索 `cannot find`，其中有活动、SKU 和原因。然后执行 `reconciler sale list`。
     - en: If the `reason` label is `missing` and the sale is on sale, give the gateway the daemon's `redis.addrs`, `redis.db` and `redis.key_prefix`, and restart it.
       zh: '`reason` 标签为 `missing` 且该秒杀在售：把网关的 `redis.addrs`、`redis.db` 和 `redis.key_prefix` 改成与守护进程一致，然后重启网关。'
     - en: If Redis has lost the sale, see `SeckillScopeMissing`.
@@ -846,8 +846,8 @@ SeckillSaleNotFound:
         If the sale is over or never existed, buyers are following a stale link. Give the gateway a login on PostgreSQL's primary
         (`gateway.postgres_url`, or `Options.Orders` in Go) and run `reconciler migrate up`, so that it can refuse them.
       zh: 该秒杀已结束或从未存在：用户点的是过期链接。请为网关配置 PostgreSQL 主库的账号（`gateway.postgres_url`，Go 中为 `Options.Orders`）并执行 `reconciler migrate up`，网关才能明确拒绝他们。
-    - en: For `unusable`, Redis lacks the sale's bucket count or current version, as after an import. Run `reconciler scope roll`, which writes both.
-      zh: '`unusable`：Redis 中缺少该秒杀的桶数或当前版本，导入的秒杀就是如此。请执行 `reconciler scope roll`，它会写入这两项。'
+    - en: For `unusable`, Redis lacks the sale's bucket count or current version, as after an import. Run `reconciler sale roll`, which writes both.
+      zh: '`unusable`：Redis 中缺少该秒杀的桶数或当前版本，导入的秒杀就是如此。请执行 `reconciler sale roll`，它会写入这两项。'
   wait:
     en: 'Do not wait if the sale is running: its buyers cannot buy.'
     zh: 秒杀进行中不能等，用户无法下单。

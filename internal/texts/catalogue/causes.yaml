@@ -579,11 +579,11 @@ retention_changed:
   en: its retention was changed
   zh: 保留期被修改
 reschedule_undone:
-  en: the times in Redis differ from those set by `scope reschedule`, so the sale starts or ends at the wrong time
-  zh: Redis 中的时间与 `scope reschedule` 设置的不同，用户遇到的开始或结束时间有误
+  en: the times in Redis differ from those set by `sale reschedule`, so the sale starts or ends at the wrong time
+  zh: Redis 中的时间与 `sale reschedule` 设置的不同，用户遇到的开始或结束时间有误
   steps:
-    - en: 'Reapply the registered times: `reconciler scope reschedule {version}`. If the times in Redis are correct, pass them as `--starts` and `--ends`.'
-      zh: 重新写入登记的时间：`reconciler scope reschedule {version}`。如果 Redis 中的时间才是对的，请用 `--starts` 和 `--ends` 指定。
+    - en: 'Reapply the registered times: `reconciler sale reschedule {version}`. If the times in Redis are correct, pass them as `--starts` and `--ends`.'
+      zh: 重新写入登记的时间：`reconciler sale reschedule {version}`。如果 Redis 中的时间才是对的，请用 `--starts` 和 `--ends` 指定。
 end_out_of_range:
   en: it ends after its retention expires, or before it starts
   zh: 结束时间晚于保留期，或早于开始时间
@@ -760,9 +760,9 @@ withdrawal_waits:
   zh: 须先完成一笔库存撤回，而它的库存桶已被挂起，或调拨次数已达上限
   steps:
     - en: >-
-        Find the bucket with `reconciler transfer list --open`. If it is on hold, run `reconciler scope unhold` for it.
-        Otherwise start a new version with `reconciler scope roll`.
-      zh: 用 `reconciler transfer list --open` 查看是哪个库存桶。若已挂起，请对它运行 `reconciler scope unhold`；否则用 `reconciler scope roll` 换版。
+        Find the bucket with `reconciler transfer list --open`. If it is on hold, run `reconciler sale unhold` for it.
+        Otherwise start a new version with `reconciler sale roll`.
+      zh: 用 `reconciler transfer list --open` 查看是哪个库存桶。若已挂起，请对它运行 `reconciler sale unhold`；否则用 `reconciler sale roll` 换版。
 no_stock_row:
   en: '`seckill.stock_evidence` has no row for the version'
   zh: '`seckill.stock_evidence` 中没有该版本的记录'
@@ -773,14 +773,14 @@ scope_held:
   en: an operator has put the bucket on hold
   zh: 该库存桶已被人工暂停自动修复
   steps:
-    - en: Confirm with the operator who set the hold that it can be removed, then run `reconciler scope unhold {version}`.
-      zh: 先与操作人确认可以恢复自动修复，再执行 `reconciler scope unhold {version}`。
+    - en: Confirm with the operator who set the hold that it can be removed, then run `reconciler sale unhold {version}`.
+      zh: 先与操作人确认可以恢复自动修复，再执行 `reconciler sale unhold {version}`。
 being_counted:
   en: the bucket is paused for a roll or a recount
   zh: 该库存桶因换版或重新盘点而暂停
   steps:
-    - en: Finish the roll or recount. If nobody is still working on it, run `reconciler scope resume {version}`.
-      zh: 请完成换版或重新盘点。如果已无人处理，请执行 `reconciler scope resume {version}`。
+    - en: Finish the roll or recount. If nobody is still working on it, run `reconciler sale resume {version}`.
+      zh: 请完成换版或重新盘点。如果已无人处理，请执行 `reconciler sale resume {version}`。
 halted:
   en: stock changes are currently halted
   zh: 当前禁止变动库存

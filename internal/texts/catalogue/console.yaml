@@ -1391,8 +1391,8 @@ refused_often:
   en: Too many invalid tokens. Try again later.
   zh: 错误令牌过多：请稍候再试。
 refused_operator:
-  en: 'Nothing was created: the daemon''s login has no write permission on `shop.stock`. Grant it `seckill_operator`, or use `reconciler scope create`.'
-  zh: 未创建：守护进程的数据库账号无权写入 `shop.stock`。请授予它 `seckill_operator` 角色，或改用 `reconciler scope create`。
+  en: 'Nothing was created: the daemon''s login has no write permission on `shop.stock`. Grant it `seckill_operator`, or use `reconciler sale create`.'
+  zh: 未创建：守护进程的数据库账号无权写入 `shop.stock`。请授予它 `seckill_operator` 角色，或改用 `reconciler sale create`。
 refused_origin:
   en: Cross-site requests are not allowed.
   zh: 来自其他网站的请求被拒绝。

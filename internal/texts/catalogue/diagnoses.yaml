@@ -281,11 +281,11 @@ use more buckets for the next version: 下一个版本请增加库存桶
 'its retention is over and its keys are still there, so it was not compared: delete them, or name the other sales with --activity and --version': '保留期已过，但它的键还在，因此未作比对：请删除这些键，或用 --activity 和 --version 指定其他秒杀'
 this database has lost the sale's registration, so it was not compared: 本库丢失了该秒杀的登记，因此未作比对
 '{sale} belongs to this database and is not registered: its stuck reservations are not recovered and its stock is not reconciled': '{sale} 属于本库但尚未登记：无人处理其卡住的预占，也未比对库存'
-'run `reconciler scope import {flags}`, or set scopes.discover: import': '请执行 `reconciler scope import {flags}`，或配置 scopes.discover: import'
+'run `reconciler sale import {flags}`, or set scopes.discover: import': '请执行 `reconciler sale import {flags}`，或配置 scopes.discover: import'
 every sale in Redis is registered: Redis 中的秒杀均已登记
-'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler scope import {flags}`.': Redis 中的秒杀 {sale} 未登记，本库也没有它的订单。如果是自己的秒杀：`reconciler scope import {flags}`。
+'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler sale import {flags}`.': Redis 中的秒杀 {sale} 未登记，本库也没有它的订单。如果是自己的秒杀：`reconciler sale import {flags}`。
 'Note: sale {sale} is in Redis and is ignored, because another PostgreSQL is authoritative for it.': Redis 中的秒杀 {sale} 以另一台 PostgreSQL 为准，不予处理。
-'{n} more sales in Redis are not registered. `reconciler scope import --all` registers yours and lists the others.': Redis 中另有 {n} 场秒杀未登记。`reconciler scope import --all` 会登记自己的秒杀并列出其余的。
+'{n} more sales in Redis are not registered. `reconciler sale import --all` registers yours and lists the others.': Redis 中另有 {n} 场秒杀未登记。`reconciler sale import --all` 会登记自己的秒杀并列出其余的。
 'Note: unregistered sales without recent orders may have been missed: {why}': 近期没有订单的未登记秒杀可能被遗漏：{why}
 
 # PostgreSQL

@@ -498,10 +498,10 @@ config_missing:
         `reconciler reconcile --activity {activity} --deep --repair` reports consistent.
       zh: 如果改用备份恢复 Redis，请先停止网关，直到 `reconciler reconcile --activity {activity} --deep --repair` 的对账结果一致后再启动。
     - en: >-
-        To end the sale instead, run `reconciler scope close {version} --reason "why"`. In the shop, cap the version's total at the
-        number of units sold, then open the next version for the remaining stock with `scope create`. To close all of
+        To end the sale instead, run `reconciler sale close {version} --reason "why"`. In the shop, cap the version's total at the
+        number of units sold, then open the next version for the remaining stock with `sale create`. To close all of
         the activity's lost buckets at once, omit `--sku` and add `--lost`.
-      zh: 如果改为结束该秒杀，执行 `reconciler scope close {version} --reason "理由"`，把商城中该版本的总量调成已售数量，再用 `scope create` 为剩余库存新建下一个版本。如要一次关闭该活动所有丢失的库存桶，请去掉 `--sku` 并加上 `--lost`。
+      zh: 如果改为结束该秒杀，执行 `reconciler sale close {version} --reason "理由"`，把商城中该版本的总量调成已售数量，再用 `sale create` 为剩余库存新建下一个版本。如要一次关闭该活动所有丢失的库存桶，请去掉 `--sku` 并加上 `--lost`。
   wait:
     en: Nothing is oversold, but nobody can buy from this bucket until you act.
     zh: 不会超卖，但处理之前该桶一件也卖不出去。
@@ -517,13 +517,13 @@ invariant_broken:
     zh: Redis 中 `initial` 不等于 `available` 与 `reserved` 之和，或其中某项缺失、不是有效数字，该桶的下单和释放全部被拒绝。常见原因是有人手工改了库存。
   pause_step: 1
   steps:
-    - en: 'Pause the bucket so that it can be recounted: `reconciler scope pause {bucket}`.'
-      zh: 先暂停该桶，以便重新盘点：`reconciler scope pause {bucket}`。
+    - en: 'Pause the bucket so that it can be recounted: `reconciler sale pause {bucket}`.'
+      zh: 先暂停该桶，以便重新盘点：`reconciler sale pause {bucket}`。
     - en: >-
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
-    - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
-      zh: 恢复秒杀：`reconciler scope resume {bucket}`。
+    - en: 'Resume the sale: `reconciler sale resume {bucket}`.'
+      zh: 恢复秒杀：`reconciler sale resume {bucket}`。
     - en: >-
         If the bucket is closed, this can no longer be repaired. Accept the difference instead: `reconciler task approve {task}
         --action accept --reason "why"`.
@@ -543,17 +543,17 @@ allocation_mismatch:
     zh: 各桶初始库存之和与该版本分配的总量不一致。多了，用户会先排队再被拒单，导入的活动则可能超卖；少了则会少卖。
   pause_step: 1
   steps:
-    - en: 'Pause the sale: `reconciler scope pause {version}`.'
-      zh: 暂停秒杀：`reconciler scope pause {version}`。
+    - en: 'Pause the sale: `reconciler sale pause {version}`.'
+      zh: 暂停秒杀：`reconciler sale pause {version}`。
     - en: >-
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
     - en: >-
         If PostgreSQL was restored, repeat any stock adjustments missing from `reconciler transfer list {version}`, even if the
-        recount was refused. `reconciler scope supply {version} --add N --reason "why"` does not add units that Redis still has.
-      zh: 如果 PostgreSQL 做过恢复，请重做 `reconciler transfer list {version}` 中已丢失的库存增减，即使盘点被拒绝也是如此。`reconciler scope supply {version} --add N --reason "理由"` 不会重复追加 Redis 中仍在的库存。
-    - en: 'Resume the sale: `reconciler scope resume {version}`.'
-      zh: 恢复秒杀：`reconciler scope resume {version}`。
+        recount was refused. `reconciler sale supply {version} --add N --reason "why"` does not add units that Redis still has.
+      zh: 如果 PostgreSQL 做过恢复，请重做 `reconciler transfer list {version}` 中已丢失的库存增减，即使盘点被拒绝也是如此。`reconciler sale supply {version} --add N --reason "理由"` 不会重复追加 Redis 中仍在的库存。
+    - en: 'Resume the sale: `reconciler sale resume {version}`.'
+      zh: 恢复秒杀：`reconciler sale resume {version}`。
     - en: >-
         If the bucket is closed, this can no longer be repaired. Accept the difference instead: `reconciler task approve
         {task} --action accept --reason "why"`.
@@ -577,11 +577,11 @@ count_drift:
         Repair the drift that can be traced to individual reservations: `reconciler reconcile {bucket} --deep --repair`.
       zh: 先修复能定位到具体预占的差异：`reconciler reconcile {bucket} --deep --repair`。
     - en: >-
-        If a `count_drift` task is then open, run `reconciler scope pause {bucket}` and approve the recount: `reconciler task approve
+        If a `count_drift` task is then open, run `reconciler sale pause {bucket}` and approve the recount: `reconciler task approve
         {task} --reason "why"`. Otherwise the other findings explain the difference.
-      zh: 如果没有未结的 `count_drift` 任务，说明差异来自其他检查结果；如果有，则执行 `reconciler scope pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
-    - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
-      zh: 恢复秒杀：`reconciler scope resume {bucket}`。
+      zh: 如果没有未结的 `count_drift` 任务，说明差异来自其他检查结果；如果有，则执行 `reconciler sale pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
+    - en: 'Resume the sale: `reconciler sale resume {bucket}`.'
+      zh: 恢复秒杀：`reconciler sale resume {bucket}`。
     - en: >-
         If the bucket is closed, this can no longer be repaired. Accept the difference instead: `reconciler task approve
         {task} --action accept --reason "why"`.
@@ -612,14 +612,14 @@ count_drift/beside_deficit:
     zh: 有订单没有库存，又有库存被白白占用，两者在偏差中相互抵消。
   pause_step: 1
   steps:
-    - en: 'Run `reconciler scope pause {bucket}` and approve the recount: `reconciler task approve {task} --reason "why"`.'
-      zh: 执行 `reconciler scope pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
+    - en: 'Run `reconciler sale pause {bucket}` and approve the recount: `reconciler task approve {task} --reason "why"`.'
+      zh: 执行 `reconciler sale pause {bucket}`，再批准重新盘点：`reconciler task approve {task} --reason "理由"`。
     - en: >-
         Assign the freed units to the orders: run `reconciler reconcile {bucket} --deep --repair`, and approve any
         `order_after_release` tasks.
       zh: 把腾出的库存分给这些订单：执行 `reconciler reconcile {bucket} --deep --repair`，并批准 `order_after_release` 任务（如有）。
-    - en: 'Only then resume the sale: `reconciler scope resume {bucket}`.'
-      zh: 之后再恢复秒杀：`reconciler scope resume {bucket}`。
+    - en: 'Only then resume the sale: `reconciler sale resume {bucket}`.'
+      zh: 之后再恢复秒杀：`reconciler sale resume {bucket}`。
     - en: >-
         If the bucket is closed, this can no longer be repaired. Accept the difference instead: `reconciler task approve {task}
         --action accept --reason "why"`.
@@ -639,13 +639,13 @@ count_drift/held_units_for_sale:
     zh: Redis 的已占库存少于预占和订单实际占用的数量，用户可能抢到并不存在的库存。
   pause_step: 1
   steps:
-    - en: 'Pause the bucket now: `reconciler scope pause {bucket}`.'
-      zh: 立即暂停该桶：`reconciler scope pause {bucket}`。
+    - en: 'Pause the bucket now: `reconciler sale pause {bucket}`.'
+      zh: 立即暂停该桶：`reconciler sale pause {bucket}`。
     - en: >-
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
-    - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
-      zh: 恢复秒杀：`reconciler scope resume {bucket}`。
+    - en: 'Resume the sale: `reconciler sale resume {bucket}`.'
+      zh: 恢复秒杀：`reconciler sale resume {bucket}`。
     - en: >-
         If the bucket is closed, this can no longer be repaired. Accept the difference instead: `reconciler task approve
         {task} --action accept --reason "why"`.
@@ -662,8 +662,8 @@ unregistered_scope:
     en: Orders or Redis keys refer to an unregistered version or bucket. Its stuck reservations are not being recovered.
     zh: 订单或 Redis 中出现了未登记的版本或库存桶，其中卡住的预占无人处理。
   steps:
-    - en: 'If the sale is yours, register it: `reconciler scope import {version}`.'
-      zh: 如果是正常秒杀，请登记：`reconciler scope import {version}`。
+    - en: 'If the sale is yours, register it: `reconciler sale import {version}`.'
+      zh: 如果是正常秒杀，请登记：`reconciler sale import {version}`。
     - en: >-
         Otherwise, find the gateway that is selling this version. If the version is not in Redis and only old or
         manually created orders refer to it: `reconciler task approve {task} --action accept --reason "why"`.
@@ -684,8 +684,8 @@ unregistered_scope/registration_lost:
   steps:
     - en: >-
         Confirm that this database is production, and not a copy. If you have your own stock table, add the lost rows to it.
-        Then register what was lost: `reconciler scope import {version}`.
-      zh: 确认当前数据库是生产库而非副本。如果使用自己的库存表，先补回丢失的库存行。然后重新登记：`reconciler scope import {version}`。
+        Then register what was lost: `reconciler sale import {version}`.
+      zh: 确认当前数据库是生产库而非副本。如果使用自己的库存表，先补回丢失的库存行。然后重新登记：`reconciler sale import {version}`。
     - en: 'Find the lost orders, and follow the steps of their tasks: `reconciler reconcile {version} --deep --repair`.'
       zh: 查找丢失的订单，并按对应任务的步骤处理：`reconciler reconcile {version} --deep --repair`。
     - en: If this database is a copy, do not import. Correct `postgres.url`, or give this daemon its own Redis.
@@ -726,20 +726,20 @@ oversold:
     zh: 该版本的有效订单数超过了投放的库存，例如订单在取消后才支付。除非另有库存，否则部分订单将无货可发。
   pause_step: 1
   steps:
-    - en: 'Stop selling: `reconciler scope pause {version}`.'
-      zh: 先停售：`reconciler scope pause {version}`。
+    - en: 'Stop selling: `reconciler sale pause {version}`.'
+      zh: 先停售：`reconciler sale pause {version}`。
     - en: Ask the sale's owner to find more stock or to cancel the surplus orders in the shop.
       zh: 请秒杀负责人决定：补货，或在商城取消多出的订单。
-    - en: 'If more stock is available, add it: `reconciler scope supply {version} --add N --reason "why"`.'
-      zh: 确有货源则追加库存：`reconciler scope supply {version} --add N --reason "理由"`。
+    - en: 'If more stock is available, add it: `reconciler sale supply {version} --add N --reason "why"`.'
+      zh: 确有货源则追加库存：`reconciler sale supply {version} --add N --reason "理由"`。
     - en: >-
-        Check the result with `reconciler reconcile {version}`. Then resume the sale: `reconciler scope resume
+        Check the result with `reconciler reconcile {version}`. Then resume the sale: `reconciler sale resume
         {version}`.
-      zh: 用 `reconciler reconcile {version}` 核对结果，然后恢复售卖：`reconciler scope resume {version}`。
+      zh: 用 `reconciler reconcile {version}` 核对结果，然后恢复售卖：`reconciler sale resume {version}`。
     - en: >-
         If a later version is on sale and you have no stock view, it still offers the units of these orders. Unless you have further
-        goods, withdraw as many from it with `scope supply --withdraw`, and then accept this task as below.
-      zh: 如果已有更新的版本在售，且没有库存视图，它仍在出售这些订单占用的库存。除非另有货源，请用 `scope supply --withdraw` 从该版本撤回相同数量，再按下一步接受此任务。
+        goods, withdraw as many from it with `sale supply --withdraw`, and then accept this task as below.
+      zh: 如果已有更新的版本在售，且没有库存视图，它仍在出售这些订单占用的库存。除非另有货源，请用 `sale supply --withdraw` 从该版本撤回相同数量，再按下一步接受此任务。
     - en: >-
         If the sale is closed and you are fulfilling the surplus orders from other stock: `reconciler task approve
         {task} --action accept --reason "why"`.
@@ -759,13 +759,13 @@ state_regressed:
     zh: Redis 与登记表中的秒杀状态不一致，多由主从切换引起。下单以 Redis 为准，已停售的秒杀可能仍在售卖。
   pause_step: 3
   steps:
-    - en: 'Compare the two states: `reconciler scope show {bucket}`.'
-      zh: 查看两边的状态：`reconciler scope show {bucket}`。
-    - en: 'If either is `CLOSED`, close it again: `reconciler scope close {bucket}`.'
-      zh: 只要有一边是 `CLOSED`，就再关闭一次：`reconciler scope close {bucket}`。
+    - en: 'Compare the two states: `reconciler sale show {bucket}`.'
+      zh: 查看两边的状态：`reconciler sale show {bucket}`。
+    - en: 'If either is `CLOSED`, close it again: `reconciler sale close {bucket}`.'
+      zh: 只要有一边是 `CLOSED`，就再关闭一次：`reconciler sale close {bucket}`。
     - en: >-
-        Otherwise, rerun the intended command: `reconciler scope pause {bucket}` or `reconciler scope resume {bucket}`.
-      zh: 否则按原意重做一次：`reconciler scope pause {bucket}` 或 `reconciler scope resume {bucket}`。
+        Otherwise, rerun the intended command: `reconciler sale pause {bucket}` or `reconciler sale resume {bucket}`.
+      zh: 否则按原意重做一次：`reconciler sale pause {bucket}` 或 `reconciler sale resume {bucket}`。
   wait:
     en: Do not wait if the state in Redis is `ACTIVE`.
     zh: Redis 中为 `ACTIVE` 时不能等。
@@ -777,10 +777,10 @@ times_changed:
     zh: 秒杀在 Redis 中的时间与登记的不同
   means:
     en: >-
-      Either Redis lost a `scope reschedule`, or the shop's own tool changed the retention, moved the end
+      Either Redis lost a `sale reschedule`, or the shop's own tool changed the retention, moved the end
       time out of range, or gave the buckets different schedules. Purchases follow the schedule in Redis, while the
       reconciler uses the registered one. Keys may expire during the sale.
-    zh: Redis 丢失了一次 `scope reschedule`；或自建工具修改了保留期、把结束时间改到了范围之外、使各库存桶的时间不一致。用户遇到的是 Redis 中的时间，对账程序依据的是登记的时间。键可能在售卖期间过期。
+    zh: Redis 丢失了一次 `sale reschedule`；或自建工具修改了保留期、把结束时间改到了范围之外、使各库存桶的时间不一致。用户遇到的是 Redis 中的时间，对账程序依据的是登记的时间。键可能在售卖期间过期。
   steps:
     - en: 'List the differences: `reconciler reconcile {version}`.'
       zh: 查看差异：`reconciler reconcile {version}`。
@@ -864,15 +864,15 @@ sold_mismatch/beyond_total:
     zh: 计数与订单一致，本身没有错。可能是总量被调低过、订单在取消后才支付，或者确实超卖了。
   pause_step: 1
   steps:
-    - en: 'Do not change the counter. Stop selling: `reconciler scope pause {version}`.'
-      zh: 不要动计数，先停售：`reconciler scope pause {version}`。
+    - en: 'Do not change the counter. Stop selling: `reconciler sale pause {version}`.'
+      zh: 不要动计数，先停售：`reconciler sale pause {version}`。
     - en: >-
         Ask the sale's owner to count the goods, and to restore a wrongly lowered total or cancel the surplus orders.
         Never raise a total without the goods: the table would show units that do not exist.
       zh: 请秒杀负责人清点实物，恢复被误调低的总量，或取消多出的订单。没有实物时切勿调高总量，否则库存表会显示并不存在的库存。
     - en: >-
-        Resume the sale: `reconciler scope resume {version}`.
-      zh: 恢复售卖：`reconciler scope resume {version}`。
+        Resume the sale: `reconciler sale resume {version}`.
+      zh: 恢复售卖：`reconciler sale resume {version}`。
   wait:
     en: Do not wait. Decide before the orders ship.
     zh: 不能等，须在发货前处理。
@@ -916,8 +916,8 @@ offers_too_many/no_stock_row:
   steps:
     - en: Add the SKU's row to your stock table, with its total and the units already sold. The task then closes automatically.
       zh: 在库存表中补上该 SKU 的记录，包括总量和已售数量，之后任务自动关闭。
-    - en: 'Until then, or if the product was withdrawn, stop selling it: `reconciler scope pause {version}`.'
-      zh: 补上之前，或者商品已下架时，请先停售：`reconciler scope pause {version}`。
+    - en: 'Until then, or if the product was withdrawn, stop selling it: `reconciler sale pause {version}`.'
+      zh: 补上之前，或者商品已下架时，请先停售：`reconciler sale pause {version}`。
     - en: 'If it stays paused, or the shop sells it without a stock row, dismiss the task for this version: `reconciler task reject {task} --reason "why"`.'
       zh: 如果不再恢复售卖，或商城售卖该 SKU 本就不需要库存记录，可对该版本忽略此任务：`reconciler task reject {task} --reason "理由"`。
   wait:
@@ -1001,17 +1001,17 @@ transfer_conflict:
     zh: 某个桶的库存或它在 Redis 中的调拨记录被改动过，库存可能多算或漏算，该版本的调拨已全部停止。
   pause_step: 1
   steps:
-    - en: 'Pause the sale: `reconciler scope pause {version}`.'
-      zh: 暂停秒杀：`reconciler scope pause {version}`。
+    - en: 'Pause the sale: `reconciler sale pause {version}`.'
+      zh: 暂停秒杀：`reconciler sale pause {version}`。
     - en: >-
         Check the recount with `reconciler task show {task}`, then run `reconciler task approve {task} --reason "why"`.
       zh: 用 `reconciler task show {task}` 核对盘点结果，再执行 `reconciler task approve {task} --reason "理由"`。
-    - en: 'Resume the sale: `reconciler scope resume {version}`.'
-      zh: 恢复秒杀：`reconciler scope resume {version}`。
+    - en: 'Resume the sale: `reconciler sale resume {version}`.'
+      zh: 恢复秒杀：`reconciler sale resume {version}`。
     - en: >-
-        If the recount is refused and you want to keep the orders, close the sale: `reconciler scope close {version}`.
+        If the recount is refused and you want to keep the orders, close the sale: `reconciler sale close {version}`.
         This task is then replaced by an `allocation_mismatch` task, which you can accept.
-      zh: 如果盘点被拒绝而你要保留订单，请结束秒杀：`reconciler scope close {version}`。随后本任务会被 `allocation_mismatch` 任务取代，届时可接受该差异。
+      zh: 如果盘点被拒绝而你要保留订单，请结束秒杀：`reconciler sale close {version}`。随后本任务会被 `allocation_mismatch` 任务取代，届时可接受该差异。
   wait:
     en: Safe while the sale is paused.
     zh: 暂停秒杀后可以等。
@@ -1039,9 +1039,9 @@ transfer_stranded:
     - en: 'Check how many units are affected: `reconciler transfer show TRANSFER`.'
       zh: 查看数量：`reconciler transfer show TRANSFER`。
     - en: >-
-        Sell them under a new version with `reconciler scope roll --activity {activity}`. Then run `reconciler task
+        Sell them under a new version with `reconciler sale roll --activity {activity}`. Then run `reconciler task
         resolve {task}`.
-      zh: 用 `reconciler scope roll --activity {activity}` 切到新版本继续售卖，然后执行 `reconciler task resolve {task}`。
+      zh: 用 `reconciler sale roll --activity {activity}` 切到新版本继续售卖，然后执行 `reconciler task resolve {task}`。
   wait:
     en: Waiting is safe. These units stay unsold.
     zh: 可以等，只是这部分库存会少卖。
@@ -1119,8 +1119,8 @@ deficit:
     - en: If none becomes available, ask the sale's owner to add stock or cancel the order.
       zh: 一直没有库存的话，请秒杀负责人补货或取消该订单。
     - en: >-
-        If more inventory exists, make a stock adjustment: `reconciler scope supply {bucket} --add N --reason "why"`.
-      zh: 确有货源则追加库存：`reconciler scope supply {bucket} --add N --reason "理由"`。
+        If more inventory exists, make a stock adjustment: `reconciler sale supply {bucket} --add N --reason "why"`.
+      zh: 确有货源则追加库存：`reconciler sale supply {bucket} --add N --reason "理由"`。
     - en: >-
         If the bucket is closed, repair is no longer possible. Accept the finding instead: `reconciler task approve
         {task} --action accept --reason "why"`.
@@ -1161,8 +1161,8 @@ order_without_version:
       zh: 若部分订单属于其他版本，先记录这些订单：`SELECT seckill.place_claims(ARRAY['RESERVATION'], '{activity}', '{sku}', VERSION)`。
     - en: >-
         Record the version of all the others (this cannot be undone):
-        `reconciler scope place-orders --activity {activity} --version VERSION --reason "why"`.
-      zh: 为其余订单统一记录版本（不可撤销）：`reconciler scope place-orders --activity {activity} --version VERSION --reason "理由"`。
+        `reconciler sale place-orders --activity {activity} --version VERSION --reason "why"`.
+      zh: 为其余订单统一记录版本（不可撤销）：`reconciler sale place-orders --activity {activity} --version VERSION --reason "理由"`。
     - en: 'Restore the reservations: `reconciler reconcile --deep --repair`.'
       zh: 恢复预占：`reconciler reconcile --deep --repair`。
   wait:
@@ -1309,9 +1309,9 @@ order_missing:
         release --reason "why"`. To avoid this task, cancel orders by changing their status.
       zh: 如果你确认商城已删除该行并回补了库存，请释放：`reconciler task approve {task} --action release --reason "理由"`。取消订单时改状态而不删行，即可避免此任务。
     - en: >-
-        If the sale has ended and its orders are permanently archived, run `reconciler scope close {version} --reason
+        If the sale has ended and its orders are permanently archived, run `reconciler sale close {version} --reason
         "why"` and `reconciler task resolve {task}`.
-      zh: 如果秒杀已结束且订单已永久归档，请执行 `reconciler scope close {version} --reason "理由"` 和 `reconciler task resolve {task}`。
+      zh: 如果秒杀已结束且订单已永久归档，请执行 `reconciler sale close {version} --reason "理由"` 和 `reconciler task resolve {task}`。
     - en: >-
         If individual orders are permanently lost, keep their units reserved: `reconciler task approve {task} --action
         accept --reason "why"`.
@@ -1429,11 +1429,11 @@ leaked_reservation:
     - en: 'Fence the reservation to block late orders: `reconciler task approve {task} --reason "why"`.'
       zh: 先设禁单标记，防止迟到的消息成单：`reconciler task approve {task} --reason "理由"`。
     - en: >-
-        Run `reconciler scope pause {bucket}`, then approve the recount to release the unit: `reconciler task approve
+        Run `reconciler sale pause {bucket}`, then approve the recount to release the unit: `reconciler task approve
         {task} --reason "why"`.
-      zh: 执行 `reconciler scope pause {bucket}`，再批准重新盘点以回补库存：`reconciler task approve {task} --reason "理由"`。
-    - en: 'Resume the sale: `reconciler scope resume {bucket}`.'
-      zh: 恢复秒杀：`reconciler scope resume {bucket}`。
+      zh: 执行 `reconciler sale pause {bucket}`，再批准重新盘点以回补库存：`reconciler task approve {task} --reason "理由"`。
+    - en: 'Resume the sale: `reconciler sale resume {bucket}`.'
+      zh: 恢复秒杀：`reconciler sale resume {bucket}`。
     - en: >-
         If the bucket is closed, repair is no longer possible. Accept the finding instead: `reconciler task approve
         {task} --action accept --reason "why"`.
@@ -1609,8 +1609,8 @@ cancelled_order_holds_stock:
         If `returns.enabled` is on, the daemon puts the unit back on sale until the sale ends. `reconciler status` shows
         what it is waiting for.
       zh: 开启 `returns.enabled` 后，守护进程会在秒杀结束前将其退回可售；用 `reconciler status` 查看它在等什么。
-    - en: 'Otherwise, resell these units under a new version: `reconciler scope roll --activity {activity}`.'
-      zh: 未开启时，可切到新版本继续售卖这些库存：`reconciler scope roll --activity {activity}`。
+    - en: 'Otherwise, resell these units under a new version: `reconciler sale roll --activity {activity}`.'
+      zh: 未开启时，可切到新版本继续售卖这些库存：`reconciler sale roll --activity {activity}`。
     - en: If the version has already been rolled, `reconciler status` shows how to resell them.
       zh: 如果该版本已经切换过，`reconciler status` 会说明如何继续售卖这些库存。
   wait:

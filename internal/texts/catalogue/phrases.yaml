@@ -443,8 +443,8 @@ problem.paused_unrecorded:
   en: The sale was paused in Redis, and there is no record of who did it
   zh: 秒杀已在 Redis 中被暂停，但没有暂停人的记录
 problem.paused_step:
-  en: Ask whoever paused the sale whether it can resume. Then run `reconciler scope resume {flags}`.
-  zh: 先与暂停人确认可以恢复，再执行 `reconciler scope resume {flags}`。
+  en: Ask whoever paused the sale whether it can resume. Then run `reconciler sale resume {flags}`.
+  zh: 先与暂停人确认可以恢复，再执行 `reconciler sale resume {flags}`。
 problem.rolling:
   en: A roll is in progress
   zh: 正在切换版本
@@ -461,8 +461,8 @@ problem.roll_own_table:
   en: If you have your own stock table, first move the unsold units to the new version there.
   zh: 如使用自有库存表，请先在表中将未售库存转入新版本。
 problem.roll_abort:
-  en: To resume the old version instead, run `reconciler scope roll --activity {activity} --abort`.
-  zh: 如需恢复旧版本，请改为执行 `reconciler scope roll --activity {activity} --abort`。
+  en: To resume the old version instead, run `reconciler sale roll --activity {activity} --abort`.
+  zh: 如需恢复旧版本，请改为执行 `reconciler sale roll --activity {activity} --abort`。
 problem.roll_slow:
   en: The roll is still running, so check its terminal first, and stop it if it is stuck.
   zh: 版本切换仍在运行，请先查看其终端；若已卡住，将其终止。
@@ -470,14 +470,14 @@ problem.not_opened:
   en: The sale was never opened
   zh: 秒杀尚未开放
 problem.not_opened_step:
-  en: Repeat the `reconciler scope create` or `reconciler scope roll` that was interrupted.
-  zh: 重新执行中断的 `reconciler scope create` 或 `reconciler scope roll`。
+  en: Repeat the `reconciler sale create` or `reconciler sale roll` that was interrupted.
+  zh: 重新执行中断的 `reconciler sale create` 或 `reconciler sale roll`。
 problem.replaced:
   en: Gateways use version {current}, which does not sell this SKU now
   zh: 网关当前使用版本 {current}，而该版本此刻不售卖这个 SKU
 problem.replaced_step:
-  en: 'Check the versions: `reconciler scope list --activity {activity}`. Close this one only if it is not meant to sell.'
-  zh: 核对各版本：`reconciler scope list --activity {activity}`。确认本版本不应售卖后，再将其关闭。
+  en: 'Check the versions: `reconciler sale list --activity {activity}`. Close this one only if it is not meant to sell.'
+  zh: 核对各版本：`reconciler sale list --activity {activity}`。确认本版本不应售卖后，再将其关闭。
 problem.drift:
   en: The last reconciliation found a difference between Redis and PostgreSQL
   zh: 最近一次对账发现 Redis 与 PostgreSQL 不一致
@@ -557,23 +557,23 @@ problem.held:
   en: 'The sale is held by {by}, so the daemon is not repairing it: {reason}'
   zh: '{by} 已暂停该秒杀的自动修复：{reason}'
 problem.held_step:
-  en: Ask {by} whether the hold can be lifted. Then run `reconciler scope unhold {flags}`.
-  zh: 先与 {by} 确认可以恢复自动修复，再执行 `reconciler scope unhold {flags}`。
+  en: Ask {by} whether the hold can be lifted. Then run `reconciler sale unhold {flags}`.
+  zh: 先与 {by} 确认可以恢复自动修复，再执行 `reconciler sale unhold {flags}`。
 problem.paused_by:
   en: The sale was paused by {by}
   zh: 秒杀已被 {by} 暂停
 problem.paused_by_step:
-  en: Ask {by} whether the sale can resume. Then run `reconciler scope resume {flags}`.
-  zh: 先与 {by} 确认可以恢复，再执行 `reconciler scope resume {flags}`。
+  en: Ask {by} whether the sale can resume. Then run `reconciler sale resume {flags}`.
+  zh: 先与 {by} 确认可以恢复，再执行 `reconciler sale resume {flags}`。
 harm.without_unit:
   en: '{n} active orders have no unit in Redis'
   one: 1 active order has no unit in Redis
   zh: '{n} 笔有效订单在 Redis 中没有对应库存'
 harm.without_unit_step:
   en: >-
-    Such an order gets the next unit that becomes available. If none will, cancel the order, or add stock: `reconciler scope
+    Such an order gets the next unit that becomes available. If none will, cancel the order, or add stock: `reconciler sale
     supply {flags} --add N --reason "why"`.
-  zh: 这类订单会优先获得下一件释放的库存。如果不会再有库存释放，请取消订单，或追加库存：`reconciler scope supply {flags} --add N --reason "理由"`。
+  zh: 这类订单会优先获得下一件释放的库存。如果不会再有库存释放，请取消订单，或追加库存：`reconciler sale supply {flags} --add N --reason "理由"`。
 harm.without_unit_closed_step:
   en: >-
     The version is closed, so no stock can be added to it. Cancel such an order, or run `reconciler reconcile {flags} --deep
@@ -808,8 +808,8 @@ next.again:
   en: if nothing has changed by then, again {after} later
   zh: 届时仍无变化，则再过 {after}重新检查
 held.scope:
-  en: 'the bucket is held: no job touches it until `reconciler scope unhold`'
-  zh: 库存桶已暂停自动修复：执行 `reconciler scope unhold` 之前不会处理
+  en: 'the bucket is held: no job touches it until `reconciler sale unhold`'
+  zh: 库存桶已暂停自动修复：执行 `reconciler sale unhold` 之前不会处理
 held.mode:
   en: '{mode}: nothing is changed'
   zh: '{mode}：不会改动任何数据'
@@ -899,14 +899,14 @@ ready.never_sells:
   en: Version {number} of activity {activity} will never sell, because gateways sell only the highest version, {later}
   zh: 活动 {activity} 的版本 {number} 永远不会开售，因为网关只售卖最高版本 {later}
 ready.never_sells_step:
-  en: 'Use one activity per time slot. Once both versions exist, create the sale of version {number} again under another activity id, and close it here: `reconciler scope close {flags}`.'
-  zh: 请为每个时段使用单独的活动。如果两个版本都已创建，请用另一个活动 ID 重新创建版本 {number} 的秒杀，再关闭原版本：`reconciler scope close {flags}`。
+  en: 'Use one activity per time slot. Once both versions exist, create the sale of version {number} again under another activity id, and close it here: `reconciler sale close {flags}`.'
+  zh: 请为每个时段使用单独的活动。如果两个版本都已创建，请用另一个活动 ID 重新创建版本 {number} 的秒杀，再关闭原版本：`reconciler sale close {flags}`。
 ready.omitted:
   en: A SKU is missing from version {later}, the only one that gateways sell
   zh: 网关只售卖版本 {later}，而该版本缺少某个 SKU
 ready.omitted_step:
-  en: 'Add the SKU to version {later}. If it is not meant to sell, close it: `reconciler scope close {flags}`.'
-  zh: 请把该 SKU 加入版本 {later}。如果不打算售卖，请关闭：`reconciler scope close {flags}`。
+  en: 'Add the SKU to version {later}. If it is not meant to sell, close it: `reconciler sale close {flags}`.'
+  zh: 请把该 SKU 加入版本 {later}。如果不打算售卖，请关闭：`reconciler sale close {flags}`。
 ready.stock_unread:
   en: The stock is unchecked, because the stock view cannot be read
   zh: 库存未检查：无法读取库存视图
@@ -920,14 +920,14 @@ ready.short:
   en: Your stock table has {free} free, and the sale offers {units}
   zh: 库存表中有 {free} 件可用，而本场秒杀要售卖 {units} 件
 ready.short_step:
-  en: Raise your stock, or the last buyers will be rejected. To sell fewer instead, run `reconciler scope supply {flags} --follow --reason "why"`.
-  zh: 请调高库存，否则最后的用户会被拒绝。如果要少卖，请运行 `reconciler scope supply {flags} --follow --reason "理由"`。
+  en: Raise your stock, or the last buyers will be rejected. To sell fewer instead, run `reconciler sale supply {flags} --follow --reason "why"`.
+  zh: 请调高库存，否则最后的用户会被拒绝。如果要少卖，请运行 `reconciler sale supply {flags} --follow --reason "理由"`。
 ready.withheld:
   en: Your stock table has {free} free, so the daemon keeps {withheld} of the sale's {units} units off sale
   zh: 库存表中只有 {free} 件可用，因此本场秒杀的 {units} 件中有 {withheld} 件被守护进程暂扣
 ready.withheld_step:
-  en: Raise your stock. If the units are not back a minute later, or to sell fewer instead, run `reconciler scope supply {flags} --follow --reason "why"`.
-  zh: 请调高库存。如果一分钟后仍未恢复，或者要少卖，请运行 `reconciler scope supply {flags} --follow --reason "理由"`。
+  en: Raise your stock. If the units are not back a minute later, or to sell fewer instead, run `reconciler sale supply {flags} --follow --reason "why"`.
+  zh: 请调高库存。如果一分钟后仍未恢复，或者要少卖，请运行 `reconciler sale supply {flags} --follow --reason "理由"`。
 ready.short_planned_step:
   en: Raise your stock or sell fewer, or the last buyers will be rejected.
   zh: 请调高库存或减少售卖数量，否则最后的用户会被拒绝。
@@ -944,8 +944,8 @@ ready.paused:
   en: The sale is paused
   zh: 秒杀已暂停
 ready.paused_step:
-  en: 'To let it start: `reconciler scope resume {flags}`.'
-  zh: 要让它按时开始：`reconciler scope resume {flags}`。
+  en: 'To let it start: `reconciler sale resume {flags}`.'
+  zh: 要让它按时开始：`reconciler sale resume {flags}`。
 ready.not_open:
   en: Redis would refuse purchases
   zh: Redis 将拒绝抢购请求
@@ -974,8 +974,8 @@ ready.misspelled:
   en: 'Your stock table writes {typed} as {row}, so the orders of a SKU would never be counted'
   zh: '库存表把 {typed} 记为 {row}，因此某个 SKU 的订单永远不会被统计'
 ready.misspelled_step:
-  en: 'Create the sale again as {row}, and close this one: `reconciler scope close {flags}`.'
-  zh: '请用 {row} 重新创建秒杀，并关闭现有的秒杀：`reconciler scope close {flags}`。'
+  en: 'Create the sale again as {row}, and close this one: `reconciler sale close {flags}`.'
+  zh: '请用 {row} 重新创建秒杀，并关闭现有的秒杀：`reconciler sale close {flags}`。'
 ready.never_reported:
   en: 'The gateways are unchecked, because no instance of the gateway service has ever reported'
   zh: '网关未检查：网关服务从未有实例上报'
@@ -1055,11 +1055,11 @@ unsold.activity:
   en: '{n} units came back to {skus} SKUs of activity {activity} that have ended, and remain unsold.'
   zh: 活动 {activity} 中 {skus} 个已结束的 SKU 共有 {n} 件库存退回，尚未售出。
 unsold.extend_sku:
-  en: 'If you still have these units, you can sell SKU {sku} for another hour: `reconciler scope reschedule {flags} --ends +1h --reason "sell the remaining units"`'
-  zh: 如果这些库存仍在，可让 SKU {sku} 再售卖一小时：`reconciler scope reschedule {flags} --ends +1h --reason "售卖剩余库存"`
+  en: 'If you still have these units, you can sell SKU {sku} for another hour: `reconciler sale reschedule {flags} --ends +1h --reason "sell the remaining units"`'
+  zh: 如果这些库存仍在，可让 SKU {sku} 再售卖一小时：`reconciler sale reschedule {flags} --ends +1h --reason "售卖剩余库存"`
 unsold.extend_activity:
-  en: 'If you still have these units, you can sell all SKUs of the activity for another hour: `reconciler scope reschedule --activity {activity} --version {number} --ends +1h --reason "sell the remaining units"`'
-  zh: 如果这些库存仍在，可让该活动的全部 SKU 再售卖一小时：`reconciler scope reschedule --activity {activity} --version {number} --ends +1h --reason "售卖剩余库存"`
+  en: 'If you still have these units, you can sell all SKUs of the activity for another hour: `reconciler sale reschedule --activity {activity} --version {number} --ends +1h --reason "sell the remaining units"`'
+  zh: 如果这些库存仍在，可让该活动的全部 SKU 再售卖一小时：`reconciler sale reschedule --activity {activity} --version {number} --ends +1h --reason "售卖剩余库存"`
 unsold.one_by_one:
   en: Its SKUs have different end times, so extend them one by one, except any that were ended on purpose.
   zh: 各 SKU 的结束时间不同，请逐个延长，有意提前结束的除外。
@@ -1075,8 +1075,8 @@ rounds.roll_left_selling:
   en: A roll of activity {activity} is unfinished, so its stock cannot be adjusted.
   zh: 活动 {activity} 的版本切换尚未完成，因此无法调整其库存。
 rounds.roll_left_selling_step:
-  en: 'Unless it is still running, finish the roll: `{command}`. To cancel it instead, run `reconciler scope roll --activity {activity} --abort`.'
-  zh: 如果该命令已不在运行，请完成版本切换：`{command}`。如需取消切换，请改为执行 `reconciler scope roll --activity {activity} --abort`。
+  en: 'Unless it is still running, finish the roll: `{command}`. To cancel it instead, run `reconciler sale roll --activity {activity} --abort`.'
+  zh: 如果该命令已不在运行，请完成版本切换：`{command}`。如需取消切换，请改为执行 `reconciler sale roll --activity {activity} --abort`。
 rounds.cancelled_orders:
   en: Earlier rounds have {n} cancelled orders whose units they did not resell
   one: An earlier round has 1 cancelled order whose unit it did not resell
@@ -1091,8 +1091,8 @@ rounds.no_row:
   en: The stock view shows no row for this round.
   zh: 库存视图中没有本轮的记录。
 rounds.add:
-  en: If you have the goods and want to sell them, run `reconciler scope supply {flags} --add {units} --reason "earlier-round-{serial}"`.
-  zh: 如果确实有货且希望售卖，请运行 `reconciler scope supply {flags} --add {units} --reason "earlier-round-{serial}"`。
+  en: If you have the goods and want to sell them, run `reconciler sale supply {flags} --add {units} --reason "earlier-round-{serial}"`.
+  zh: 如果确实有货且希望售卖，请运行 `reconciler sale supply {flags} --add {units} --reason "earlier-round-{serial}"`。
 rounds.no_room:
   en: If you have the goods and want to sell them, first make room in that row. With a row per version, move them there from the old one.
   zh: 如果确实有货且希望售卖，请先让该记录有余量。如果每个版本各有一条记录，请把它们从旧记录移过来。
@@ -1116,8 +1116,8 @@ quota.all_withheld:
 quota.all_withheld_step:
   en: >-
     `seckill.stock_evidence` shows nothing free for it. Correct that view or raise your stock, and the units go back on sale.
-    If the goods are gone, run `reconciler scope close {flags} --reason "why"`.
-  zh: '`seckill.stock_evidence` 显示它没有可用库存。修正该视图或调高库存后即恢复售卖。如果确实无货，请运行 `reconciler scope close {flags} --reason "理由"`。'
+    If the goods are gone, run `reconciler sale close {flags} --reason "why"`.
+  zh: '`seckill.stock_evidence` 显示它没有可用库存。修正该视图或调高库存后即恢复售卖。如果确实无货，请运行 `reconciler sale close {flags} --reason "理由"`。'
 quota.no_room:
   en: '{n} cancelled orders keep their units, because the sale already offers all that it may'
   one: 1 cancelled order keeps its unit, because the sale already offers all that it may
@@ -1185,11 +1185,11 @@ ask.not_created:
 ask.close:
   en: >-
     This closes {n} sales of activity {activity} permanently. Units that stay unsold: {unsold}. Reservations that the daemon
-    will still decide: {undecided}. To stop temporarily, use `scope pause`.
+    will still decide: {undecided}. To stop temporarily, use `sale pause`.
   one: >-
     This closes 1 sale of activity {activity} permanently. Units that stay unsold: {unsold}. Reservations that the daemon
-    will still decide: {undecided}. To stop temporarily, use `scope pause`.
-  zh: 此操作将永久关闭活动 {activity} 的 {n} 个秒杀。不再售出的库存：{unsold} 件。守护进程仍会处理的预占：{undecided} 条。如只需暂时停止，请用 `scope pause`。
+    will still decide: {undecided}. To stop temporarily, use `sale pause`.
+  zh: 此操作将永久关闭活动 {activity} 的 {n} 个秒杀。不再售出的库存：{unsold} 件。守护进程仍会处理的预占：{undecided} 条。如只需暂时停止，请用 `sale pause`。
 ask.reschedule:
   en: This sets the times of {n} sales.
   one: This sets the times of 1 sale.
@@ -1201,11 +1201,11 @@ ask.shorten:
 ask.roll:
   en: >-
     This closes {n} sales permanently and moves their remaining stock to version {version}. To change only the schedule, use
-    `scope reschedule`.
+    `sale reschedule`.
   one: >-
     This closes 1 sale permanently and moves its remaining stock to version {version}. To change only the schedule, use
-    `scope reschedule`.
-  zh: 此操作将永久关闭 {n} 个秒杀，剩余库存转入版本 {version} 继续售卖。如只需调整时间，请用 `scope reschedule`。
+    `sale reschedule`.
+  zh: 此操作将永久关闭 {n} 个秒杀，剩余库存转入版本 {version} 继续售卖。如只需调整时间，请用 `sale reschedule`。
 ask.replace:
   en: The new version ends the current one permanently, and gets none of its units.
   zh: 新版本会永久结束当前版本，且不会继承其库存。
@@ -1258,8 +1258,8 @@ task.confirm:
   en: Apply these {n}?
   zh: 确认执行以上 {n} 项？
 task.still_paused:
-  en: 'The sale is still paused. To sell again: `reconciler scope resume {flags}`'
-  zh: 秒杀仍处于暂停状态。恢复秒杀：`reconciler scope resume {flags}`
+  en: 'The sale is still paused. To sell again: `reconciler sale resume {flags}`'
+  zh: 秒杀仍处于暂停状态。恢复秒杀：`reconciler sale resume {flags}`
 task.alike:
   en: This activity has {n} such tasks, and the steps cover them all. To decide only this one, pass {task} instead of `--kind` and its filters.
   zh: 该活动共有 {n} 个同类任务，以上步骤针对全部任务。只处理本任务时，请用 {task} 代替 `--kind` 及其筛选条件。
@@ -2282,23 +2282,23 @@ report.unread:
 unregistered.ours:
   en: >-
     Sale {sale} belongs to this database and is not registered, so it is not being recovered or reconciled. Register it:
-    `reconciler scope import {flags}`.
-  zh: 秒杀 {sale} 属于本库但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler scope import {flags}`。
+    `reconciler sale import {flags}`.
+  zh: 秒杀 {sale} 属于本库但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler sale import {flags}`。
 unregistered.activity:
   en: >-
     {n} sales of activity {activity} belong to this database and are not registered, so they are not being recovered or
-    reconciled. Register them: `reconciler scope import --activity {activity}`.
-  zh: 活动 {activity} 有 {n} 场秒杀属于本库但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler scope import --activity {activity}`。
+    reconciled. Register them: `reconciler sale import --activity {activity}`.
+  zh: 活动 {activity} 有 {n} 场秒杀属于本库但尚未登记，无人处理其预占，也未作比对。请登记：`reconciler sale import --activity {activity}`。
 unregistered.no_order:
-  en: 'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler scope import {flags}`.'
-  zh: 提示：Redis 中的秒杀 {sale} 未登记，本库也没有它的订单。如果是自己的秒杀：`reconciler scope import {flags}`。
+  en: 'Note: sale {sale} is in Redis, is not registered and has no order here. If it is yours: `reconciler sale import {flags}`.'
+  zh: 提示：Redis 中的秒杀 {sale} 未登记，本库也没有它的订单。如果是自己的秒杀：`reconciler sale import {flags}`。
 unregistered.other_postgres:
   en: 'Note: sale {sale} is in Redis and is ignored, because another PostgreSQL is authoritative for it.'
   zh: 提示：Redis 中的秒杀 {sale} 以另一台 PostgreSQL 为准，不予处理。
 unregistered.more:
-  en: '{n} more sales in Redis are not registered. `reconciler scope import --all` registers yours and lists the others.'
-  one: 1 more sale in Redis is not registered. `reconciler scope import --all` registers yours and lists the others.
-  zh: Redis 中另有 {n} 个秒杀未登记。`reconciler scope import --all` 会登记自己的秒杀并列出其余秒杀。
+  en: '{n} more sales in Redis are not registered. `reconciler sale import --all` registers yours and lists the others.'
+  one: 1 more sale in Redis is not registered. `reconciler sale import --all` registers yours and lists the others.
+  zh: Redis 中另有 {n} 个秒杀未登记。`reconciler sale import --all` 会登记自己的秒杀并列出其余秒杀。
 unregistered.unsearched:
   en: 'Note: unregistered sales without recent orders may have been missed: {why}'
   zh: 提示：近期没有订单的未登记秒杀可能被遗漏：{why}

@@ -73,8 +73,8 @@ approval.orders_unknown:
 approval.accept_and_add:
   en: >-
     You can accept the loss instead: `reconciler task approve {task} --action accept --reason "why"`. If your table has the
-    units free, then put them back on sale: `reconciler scope supply {flags} --add UNITS --reason "why"`
-  zh: 也可以改为接受损失：`reconciler task approve {task} --action accept --reason "理由"`。如果库存表中有相应的剩余库存，再把它们重新放出售卖：`reconciler scope supply {flags} --add UNITS --reason "理由"`
+    units free, then put them back on sale: `reconciler sale supply {flags} --add UNITS --reason "why"`
+  zh: 也可以改为接受损失：`reconciler task approve {task} --action accept --reason "理由"`。如果库存表中有相应的剩余库存，再把它们重新放出售卖：`reconciler sale supply {flags} --add UNITS --reason "理由"`
 approval.not_restocked:
   en: the unit may not be restocked, because the shop counts {sold} units as sold and has {active} active orders; correct its stock or restore the orders.
   zh: 库存可能尚未回补：商城已售计数为 {sold}，有效订单为 {active} 笔；请修正商城库存或恢复订单。
@@ -118,10 +118,10 @@ approval.resend_raise_total:
   zh: 请重新取消因数据库恢复而复活的订单，或补货 {units} 件并录入商城库存表，然后重新批准。如果无货可补，请给这些用户退款，并用 `--action release` 批准。
 approval.resend_repeat_addition:
   en: >-
-    Redis has more stock than PostgreSQL records. If a restore has undone a stock addition, repeat it with `reconciler scope supply {flags}
+    Redis has more stock than PostgreSQL records. If a restore has undone a stock addition, repeat it with `reconciler sale supply {flags}
     --add {units} --reason "why"`; if the shop has its own stock table, raise that total by {units} first. Cancel any orders that the restore
     has revived, then approve again.
-  zh: Redis 中的库存多于 PostgreSQL 的记录。如果数据库恢复撤销了一次追加库存，请用 `reconciler scope supply {flags} --add {units} --reason "理由"` 重做；使用自有库存表时，请先把其总量调高 {units} 件。重新取消因恢复而复活的订单，然后重新批准。
+  zh: Redis 中的库存多于 PostgreSQL 的记录。如果数据库恢复撤销了一次追加库存，请用 `reconciler sale supply {flags} --add {units} --reason "理由"` 重做；使用自有库存表时，请先把其总量调高 {units} 件。重新取消因恢复而复活的订单，然后重新批准。
 approval.resend_beyond_quota:
   en: >-
     The quota of SKU {sku} in activity {activity} is {n} too small for the {needed} waiting and lost orders. A resend would get buyers
@@ -129,9 +129,9 @@ approval.resend_beyond_quota:
   zh: 活动 {activity} 的 SKU {sku} 有 {needed} 笔等待中或丢失的订单，而配额还差 {n} 件。此时重发会让用户被永久拒单。
 approval.resend_raise_quota:
   en: >-
-    Cancel any orders that a restore has revived. Or pause the sale, and raise its quota with `reconciler scope supply {flags} --add {units}
+    Cancel any orders that a restore has revived. Or pause the sale, and raise its quota with `reconciler sale supply {flags} --add {units}
     --reason "why"`. Then approve again.
-  zh: 请重新取消因数据库恢复而复活的订单；或者暂停秒杀，用 `reconciler scope supply {flags} --add {units} --reason "理由"` 调高配额。然后重新批准。
+  zh: 请重新取消因数据库恢复而复活的订单；或者暂停秒杀，用 `reconciler sale supply {flags} --add {units} --reason "理由"` 调高配额。然后重新批准。
 approval.resend_fit:
   en: The stock now covers {fit} of the lost orders.
   zh: 现有库存可承接 {fit} 笔丢失的订单。
@@ -139,8 +139,8 @@ approval.resend_beyond_stock:
   en: The shop's stock of SKU {sku} in activity {activity} is {n} short of its waiting buyers, so the consumer will reject some. If the goods exist, raise the shop's total first.
   zh: 活动 {activity} 的 SKU {sku} 的商城库存比等待中的用户少 {n} 件，消费者会拒绝其中一部分。如确有货源，请先调高商城的库存总量。
 approval.resend_competes:
-  en: 'New buyers can still take the stock that these orders need. Pause the sale until the orders exist: `reconciler scope pause {flags}`.'
-  zh: 新用户仍可能抢走这些订单所需的库存。请先暂停秒杀，待订单生成后再恢复：`reconciler scope pause {flags}`。
+  en: 'New buyers can still take the stock that these orders need. Pause the sale until the orders exist: `reconciler sale pause {flags}`.'
+  zh: 新用户仍可能抢走这些订单所需的库存。请先暂停秒杀，待订单生成后再恢复：`reconciler sale pause {flags}`。
 approval.resend_stock_unknown:
   en: >-
     `seckill.stock_evidence` does not show this sale, so the shop's stock was not checked. Make sure that it covers these orders, because a
@@ -252,8 +252,8 @@ recount.refused_donor:
   en: '{n} units are held, but the bucket has only {initial}, and other buckets can give {spare}. {remedy}'
   zh: 已占用 {n} 件，而该桶只有 {initial} 件，其他桶可调入 {spare} 件。{remedy}
 recount.lift_hold:
-  en: Bucket {bucket} is on hold. Once the hold can be lifted, run `reconciler scope unhold {flags} --reason "why"`, and approve again
-  zh: 桶 {bucket} 已暂停自动修复。确认可以恢复后，请执行 `reconciler scope unhold {flags} --reason "理由"`，然后再次批准
+  en: Bucket {bucket} is on hold. Once the hold can be lifted, run `reconciler sale unhold {flags} --reason "why"`, and approve again
+  zh: 桶 {bucket} 已暂停自动修复。确认可以恢复后，请执行 `reconciler sale unhold {flags} --reason "理由"`，然后再次批准
 recount.repair_donor:
   en: >-
     Bucket {from} can give none ({why}). Run `reconciler reconcile {flags} --deep --repair`, handle its tasks, and approve again.
@@ -268,8 +268,8 @@ recount.closed:
   en: a `CLOSED` bucket cannot be recounted, since its orders may be archived
   zh: 已关闭的桶不能盘点，其订单可能已归档
 recount.pause:
-  en: 'the bucket is `{state}`: pause it first with `reconciler scope pause {flags}`, then check again'
-  zh: 该桶状态为 `{state}`：请先执行 `reconciler scope pause {flags}`，再重新查看
+  en: 'the bucket is `{state}`: pause it first with `reconciler sale pause {flags}`, then check again'
+  zh: 该桶状态为 `{state}`：请先执行 `reconciler sale pause {flags}`，再重新查看
 recount.unregistered:
   en: the bucket is not registered, or is past its retention
   zh: 该桶未登记或已过保留期
@@ -304,8 +304,8 @@ recount.lost:
 recount.reindexed:
   en: >-
     undecided reservations missing from the indexes hold {n} of these units, such as `{id}`. They have been reindexed, and
-    the stock is unchanged. Approve what is left of the task, then run `reconciler scope resume {flags}`
-  zh: 其中 {n} 件被不在索引中的待判定预占占用，例如 `{id}`。已重建索引，库存未改动。请批准任务中剩余的修复，再执行 `reconciler scope resume {flags}`
+    the stock is unchanged. Approve what is left of the task, then run `reconciler sale resume {flags}`
+  zh: 其中 {n} 件被不在索引中的待判定预占占用，例如 `{id}`。已重建索引，库存未改动。请批准任务中剩余的修复，再执行 `reconciler sale resume {flags}`
 recount.malformed:
   en: >-
     `malformed_reservation` of `{id}` must be repaired first ({error}). Correct its record, and do not delete it: nothing
@@ -714,11 +714,11 @@ adopt.applied_gateway:
   en: Start the gateway service with `reconciler gateway --config {file}`. Give the token in {token} only to your backend.
   zh: 请用 `reconciler gateway --config {file}` 启动网关服务。{token} 中的令牌只能交给你的后端。
 adopt.no_sale:
-  en: There is no sale yet, so nothing was reconciled. `reconciler scope create` opens one.
-  zh: 目前还没有秒杀，因此未作对账。可用 `reconciler scope create` 创建。
+  en: There is no sale yet, so nothing was reconciled. `reconciler sale create` opens one.
+  zh: 目前还没有秒杀，因此未作对账。可用 `reconciler sale create` 创建。
 adopt.config_discover:
-  en: matters only if a sale is ever created without `reconciler scope create`
-  zh: 仅在有秒杀不是由 `reconciler scope create` 创建时才起作用
+  en: matters only if a sale is ever created without `reconciler sale create`
+  zh: 仅在有秒杀不是由 `reconciler sale create` 创建时才起作用
 adopt.applied_consumer:
   en: Once your order function exists, start the consumer with `reconciler consume --config {file}`. If its login has a password, add that to the file first.
   zh: 创建下单函数后，请用 `reconciler consume --config {file}` 启动消费者。如果其账号有密码，请先填入该文件。

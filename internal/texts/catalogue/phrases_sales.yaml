@@ -51,9 +51,9 @@ rebuild.imported_fields:
   zh: 请恢复自有工具写入 `meta` 的额外字段，不要写 `stock`。
 rebuild.imported_step:
   en: >-
-    Then resume with that tool, or run `reconciler scope resume {flags}`. Either also restores `current_version`. Until then,
+    Then resume with that tool, or run `reconciler sale resume {flags}`. Either also restores `current_version`. Until then,
     buyers get SYSTEM_BUSY.
-  zh: 然后用该工具恢复售卖，或执行 `reconciler scope resume {flags}`，两种方式都会同时恢复 `current_version`。在此之前，用户会收到 SYSTEM_BUSY。
+  zh: 然后用该工具恢复售卖，或执行 `reconciler sale resume {flags}`，两种方式都会同时恢复 `current_version`。在此之前，用户会收到 SYSTEM_BUSY。
 rebuild.orders_missing:
   en: '{n} orders were deleted or archived, and their units stay off sale (`order_missing`)'
   one: '{n} order was deleted or archived, and its unit stays off sale (`order_missing`)'
@@ -67,8 +67,8 @@ rebuild.restocks_unknown:
 rebuild.blocked:
   en: >-
     Rebuilt, but left paused: {why}. Run `reconciler reconcile {flags} --deep --repair` and follow its advice. Then run
-    `reconciler scope resume {flags}`.
-  zh: 已重建，但保持暂停：{why}。请执行 `reconciler reconcile {flags} --deep --repair` 并按提示处理，然后执行 `reconciler scope resume {flags}`。
+    `reconciler sale resume {flags}`.
+  zh: 已重建，但保持暂停：{why}。请执行 `reconciler reconcile {flags} --deep --repair` 并按提示处理，然后执行 `reconciler sale resume {flags}`。
 rebuild.unreadable:
   en: 'Part of the sale cannot be read: {error}. Find the cause with `reconciler doctor`, then approve again.'
   zh: 无法读取该秒杀的部分数据：{error}。请用 `reconciler doctor` 排查原因，然后再次批准。
@@ -77,8 +77,8 @@ rebuild.expired:
     The sale's retention has ended, so its keys cannot be created again. Sell the remaining stock under a new version.
   zh: 该秒杀的保留期已结束，无法重建其键。剩余库存请在新版本中售卖。
 rebuild.held:
-  en: An operator holds the sale. Run `reconciler scope unhold {flags} --reason "why"`, then approve again.
-  zh: 该秒杀已暂停自动修复。请执行 `reconciler scope unhold {flags} --reason "理由"`，然后再次批准。
+  en: An operator holds the sale. Run `reconciler sale unhold {flags} --reason "why"`, then approve again.
+  zh: 该秒杀已暂停自动修复。请执行 `reconciler sale unhold {flags} --reason "理由"`，然后再次批准。
 rebuild.partly_lost:
   en: >-
     Redis has lost only some of the keys `{keys}`, and new stock next to the others would offer sold units. Restore Redis, or
@@ -93,9 +93,9 @@ rebuild.no_column:
 rebuild.no_version:
   en: >-
     Orders with an unknown version: {n}, such as that of reservation `{example}`. Record one version for all of them with
-    `reconciler scope place-orders --activity {activity} --version VERSION --reason "why"`, then approve again. If some belong to another
+    `reconciler sale place-orders --activity {activity} --version VERSION --reason "why"`, then approve again. If some belong to another
     version, first record those with `SELECT seckill.place_claims(ARRAY['{example}'], '{activity}', '{sku}', VERSION)`.
-  zh: 有 {n} 个订单的版本未知，例如预占 `{example}` 的订单。请用 `reconciler scope place-orders --activity {activity} --version VERSION --reason "理由"` 为它们统一记录版本，然后再次批准。若部分订单属于其他版本，请先用 `SELECT seckill.place_claims(ARRAY['{example}'], '{activity}', '{sku}', VERSION)` 记录这些订单。
+  zh: 有 {n} 个订单的版本未知，例如预占 `{example}` 的订单。请用 `reconciler sale place-orders --activity {activity} --version VERSION --reason "理由"` 为它们统一记录版本，然后再次批准。若部分订单属于其他版本，请先用 `SELECT seckill.place_claims(ARRAY['{example}'], '{activity}', '{sku}', VERSION)` 记录这些订单。
 rebuild.queue_unreadable:
   en: >-
     Nothing was rebuilt, because RocketMQ cannot show whether buyers are still queued: {cause}. Find the cause with
@@ -304,9 +304,9 @@ list.likewise:
   en: The same applies to {skus}.
   zh: 同样的情况还有：{skus}。
 list.omitted:
-  en: '{n} SKUs are not in this list, but stay in the sale: {skus}. To end them permanently, run `reconciler scope close {flags} --reason "removed from the list"`.'
-  one: SKU {skus} is not in this list, but stays in the sale. To end it permanently, run `reconciler scope close {flags} --reason "removed from the list"`.
-  zh: 有 {n} 个 SKU 不在此清单中，但仍会参与秒杀：{skus}。如需永久结束，请执行 `reconciler scope close {flags} --reason "已从清单删除"`。
+  en: '{n} SKUs are not in this list, but stay in the sale: {skus}. To end them permanently, run `reconciler sale close {flags} --reason "removed from the list"`.'
+  one: SKU {skus} is not in this list, but stays in the sale. To end it permanently, run `reconciler sale close {flags} --reason "removed from the list"`.
+  zh: 有 {n} 个 SKU 不在此清单中，但仍会参与秒杀：{skus}。如需永久结束，请执行 `reconciler sale close {flags} --reason "已从清单删除"`。
 create.closed:
   en: 'Nothing was created: the sale is closed permanently, and cannot sell again in this version ({sale}).'
   zh: '未创建任何内容：该秒杀已永久关闭，无法在此版本中再次售卖（{sale}）。'
@@ -320,26 +320,26 @@ create.differs:
   en: 'Nothing was created: the sale already exists with other values ({sale}). It has total {units} and buckets {buckets}, starts at {starts}, ends at {ends}, and is retained until {until}.'
   zh: '未创建任何内容：该秒杀已存在，且取值不同（{sale}）。现有件数为 {units}，库存桶数为 {buckets}，{starts} 开始，{ends} 结束，数据保留至 {until}。'
 create.way_replace:
-  en: 'Until the campaign starts, you can give it a whole new list: `reconciler scope replace --activity {activity} --version {current} --file FILE --starts START --ends END`.'
-  zh: '活动开始前，可以用完整的新清单替换它：`reconciler scope replace --activity {activity} --version {current} --file FILE --starts START --ends END`。'
+  en: 'Until the campaign starts, you can give it a whole new list: `reconciler sale replace --activity {activity} --version {current} --file FILE --starts START --ends END`.'
+  zh: '活动开始前，可以用完整的新清单替换它：`reconciler sale replace --activity {activity} --version {current} --file FILE --starts START --ends END`。'
 create.way_next:
-  en: 'For the next round, create version {next} of activity {activity} with `reconciler scope create`.'
-  zh: '如需下一轮秒杀，请创建活动 {activity} 的版本 {next}：`reconciler scope create`。'
+  en: 'For the next round, create version {next} of activity {activity} with `reconciler sale create`.'
+  zh: '如需下一轮秒杀，请创建活动 {activity} 的版本 {next}：`reconciler sale create`。'
 create.way_unfinished:
-  en: 'Its creation is unfinished. Repeat it with the first values, or create version {next} of activity {activity} with `reconciler scope create`.'
-  zh: '其创建尚未完成。请用最初的取值重新创建，或创建活动 {activity} 的版本 {next}：`reconciler scope create`。'
+  en: 'Its creation is unfinished. Repeat it with the first values, or create version {next} of activity {activity} with `reconciler sale create`.'
+  zh: '其创建尚未完成。请用最初的取值重新创建，或创建活动 {activity} 的版本 {next}：`reconciler sale create`。'
 create.way_current:
-  en: 'Version {current} of activity {activity} has started. To add a SKU, give that version to `reconciler scope create`.'
-  zh: '活动 {activity} 的版本 {current} 已经开始。如需添加 SKU，请用该版本号创建：`reconciler scope create`。'
+  en: 'Version {current} of activity {activity} has started. To add a SKU, give that version to `reconciler sale create`.'
+  zh: '活动 {activity} 的版本 {current} 已经开始。如需添加 SKU，请用该版本号创建：`reconciler sale create`。'
 create.way_reopen:
-  en: 'Other SKUs of the activity still sell, so leave this one out. To sell it again, create it under another activity id, or run `reconciler scope roll --activity {activity} --reopen {sku}`.'
-  zh: '该活动的其他 SKU 仍在售卖，请从清单中去掉此 SKU。如需再次售卖，请用另一个活动 ID 创建，或执行 `reconciler scope roll --activity {activity} --reopen {sku}`。'
+  en: 'Other SKUs of the activity still sell, so leave this one out. To sell it again, create it under another activity id, or run `reconciler sale roll --activity {activity} --reopen {sku}`.'
+  zh: '该活动的其他 SKU 仍在售卖，请从清单中去掉此 SKU。如需再次售卖，请用另一个活动 ID 创建，或执行 `reconciler sale roll --activity {activity} --reopen {sku}`。'
 create.way_extend:
-  en: 'Other SKUs of the activity still sell, so leave this one out. To sell it again now, move its end with `reconciler scope reschedule {flags} --ends +1h`. For a later time, create it under another activity id.'
-  zh: '该活动的其他 SKU 仍在售卖，请从清单中去掉此 SKU。如需立即再次售卖，请推迟结束时间：`reconciler scope reschedule {flags} --ends +1h`。如需稍后售卖，请用另一个活动 ID 创建。'
+  en: 'Other SKUs of the activity still sell, so leave this one out. To sell it again now, move its end with `reconciler sale reschedule {flags} --ends +1h`. For a later time, create it under another activity id.'
+  zh: '该活动的其他 SKU 仍在售卖，请从清单中去掉此 SKU。如需立即再次售卖，请推迟结束时间：`reconciler sale reschedule {flags} --ends +1h`。如需稍后售卖，请用另一个活动 ID 创建。'
 create.way_adjust:
-  en: 'To add units, use `reconciler scope supply {flags} --add N --reason "why"`, or withdraw some likewise. To move its times, use `reconciler scope reschedule {flags} --ends END`.'
-  zh: '如需增加件数，请使用 `reconciler scope supply {flags} --add N --reason "理由"`，撤回同理。如需调整时间，请使用 `reconciler scope reschedule {flags} --ends END`。'
+  en: 'To add units, use `reconciler sale supply {flags} --add N --reason "why"`, or withdraw some likewise. To move its times, use `reconciler sale reschedule {flags} --ends END`.'
+  zh: '如需增加件数，请使用 `reconciler sale supply {flags} --add N --reason "理由"`，撤回同理。如需调整时间，请使用 `reconciler sale reschedule {flags} --ends END`。'
 create.version_omitted:
   en: 'Nothing was changed: `version` is missing, which means 1, but activity {activity} has version {newest}. Name the version.'
   zh: '未作任何修改：没有填写 `version` 即表示版本 1，但活动 {activity} 已有版本 {newest}。请指定版本。'
@@ -365,8 +365,8 @@ replace.imported:
   en: 'Nothing was changed: activity {activity} was imported from your own tool. Change it there.'
   zh: '未作任何修改：活动 {activity} 由自有工具导入，请在该工具中修改。'
 replace.outdated:
-  en: 'Nothing was changed: version {old} of activity {activity} was replaced by version {current}, which has another list. Review that one, and then use `reconciler scope replace --activity {activity} --version {current} --file FILE --starts START --ends END`.'
-  zh: '未作任何修改：活动 {activity} 的版本 {old} 已被版本 {current} 取代，且清单不同。请先核对该版本，再使用 `reconciler scope replace --activity {activity} --version {current} --file FILE --starts START --ends END`。'
+  en: 'Nothing was changed: version {old} of activity {activity} was replaced by version {current}, which has another list. Review that one, and then use `reconciler sale replace --activity {activity} --version {current} --file FILE --starts START --ends END`.'
+  zh: '未作任何修改：活动 {activity} 的版本 {old} 已被版本 {current} 取代，且清单不同。请先核对该版本，再使用 `reconciler sale replace --activity {activity} --version {current} --file FILE --starts START --ends END`。'
 replace.unfinished:
   en: 'Nothing was changed: the creation of version {old} of activity {activity} is unfinished. Repeat that request first.'
   zh: '未作任何修改：活动 {activity} 的版本 {old} 尚未创建完成。请先重新提交该请求。'
@@ -377,17 +377,17 @@ replace.sold:
   en: 'Nothing was changed: buyers have reserved in version {old} of activity {activity}.'
   zh: '未作任何修改：活动 {activity} 的版本 {old} 已有用户预占。'
 replace.way_running:
-  en: 'Move its times with `reconciler scope reschedule --activity {activity} --ends END`, add units with `reconciler scope supply --activity {activity} --sku SKU --version {current} --add N --reason "why"`, or add a SKU to that version with `reconciler scope create`.'
-  zh: '可用 `reconciler scope reschedule --activity {activity} --ends END` 调整时间，用 `reconciler scope supply --activity {activity} --sku SKU --version {current} --add N --reason "理由"` 增加件数，或用 `reconciler scope create` 向该版本添加 SKU。'
+  en: 'Move its times with `reconciler sale reschedule --activity {activity} --ends END`, add units with `reconciler sale supply --activity {activity} --sku SKU --version {current} --add N --reason "why"`, or add a SKU to that version with `reconciler sale create`.'
+  zh: '可用 `reconciler sale reschedule --activity {activity} --ends END` 调整时间，用 `reconciler sale supply --activity {activity} --sku SKU --version {current} --add N --reason "理由"` 增加件数，或用 `reconciler sale create` 向该版本添加 SKU。'
 replace.sold_meanwhile:
-  en: 'Redis lost the pause of the replaced version, and buyers have reserved in it. They keep their units, which the new version does not know of. Compare `reconciler scope show --activity {activity} --version {old}`, and withdraw as many from the new version.'
-  zh: 'Redis 丢失了被替换版本的暂停，已有用户在其中预占。这些用户会保留其库存，而新版本并未扣除这部分。请查看 `reconciler scope show --activity {activity} --version {old}`，并从新版本撤回相同的件数。'
+  en: 'Redis lost the pause of the replaced version, and buyers have reserved in it. They keep their units, which the new version does not know of. Compare `reconciler sale show --activity {activity} --version {old}`, and withdraw as many from the new version.'
+  zh: 'Redis 丢失了被替换版本的暂停，已有用户在其中预占。这些用户会保留其库存，而新版本并未扣除这部分。请查看 `reconciler sale show --activity {activity} --version {old}`，并从新版本撤回相同的件数。'
 replace.interrupted:
-  en: 'Its replacement is unfinished. Repeat it with the same list: `reconciler scope replace --activity {activity} --version {old} --file FILE --starts START --ends END`. Resuming the sale instead calls it off, and sells the old list.'
-  zh: '活动清单的替换尚未完成。请用相同的清单重新执行：`reconciler scope replace --activity {activity} --version {old} --file FILE --starts START --ends END`。如果改为恢复秒杀，替换将被取消，并按旧清单售卖。'
+  en: 'Its replacement is unfinished. Repeat it with the same list: `reconciler sale replace --activity {activity} --version {old} --file FILE --starts START --ends END`. Resuming the sale instead calls it off, and sells the old list.'
+  zh: '活动清单的替换尚未完成。请用相同的清单重新执行：`reconciler sale replace --activity {activity} --version {old} --file FILE --starts START --ends END`。如果改为恢复秒杀，替换将被取消，并按旧清单售卖。'
 replace.discarded:
-  en: 'Version {begun}, which a replacement had begun, is now closed. A stock view with one row per SKU shows that row under it, so the stock of version {current} is not compared until the activity has a higher version. Replace the campaign before its start, or run `reconciler scope roll --activity {activity}`.'
-  zh: '替换时已开始创建的版本 {begun} 现已关闭。如果库存视图中每个 SKU 只有一条记录，该记录会显示在这个版本下，因此在活动有更高版本之前，版本 {current} 的库存不会被核对。请在开始前替换活动清单，或执行 `reconciler scope roll --activity {activity}`。'
+  en: 'Version {begun}, which a replacement had begun, is now closed. A stock view with one row per SKU shows that row under it, so the stock of version {current} is not compared until the activity has a higher version. Replace the campaign before its start, or run `reconciler sale roll --activity {activity}`.'
+  zh: '替换时已开始创建的版本 {begun} 现已关闭。如果库存视图中每个 SKU 只有一条记录，该记录会显示在这个版本下，因此在活动有更高版本之前，版本 {current} 的库存不会被核对。请在开始前替换活动清单，或执行 `reconciler sale roll --activity {activity}`。'
 replace.rolled:
   en: 'Nothing was changed: a roll has made version {old} of activity {activity}, so its units belong to a sale that has begun.'
   zh: '未作任何修改：活动 {activity} 的版本 {old} 由版本切换产生，其库存属于已经开始的秒杀。'
@@ -419,8 +419,8 @@ mistake.skipped_numbers:
   en: 'activity {activity} would jump from version {newest} to {next}, and no lower number could be sold afterwards: did you mean {meant}?'
   zh: '活动 {activity} 的版本将从 {newest} 跳到 {next}，此后更低的版本都无法售卖。是否想填 {meant}？'
 mistake.foreign:
-  en: 'version {next} would permanently replace version {foreign} of activity {activity}, which this database does not know and which may be another environment''s sale: use another activity id, redis.db or redis.key_prefix; if the sale is yours, `reconciler scope import` it first'
-  zh: '版本 {next} 将永久取代活动 {activity} 的版本 {foreign}。本数据库没有登记该版本，它可能属于其他环境。请改用其他活动 ID、redis.db 或 redis.key_prefix；如果确实是本环境的秒杀，请先执行 `reconciler scope import`'
+  en: 'version {next} would permanently replace version {foreign} of activity {activity}, which this database does not know and which may be another environment''s sale: use another activity id, redis.db or redis.key_prefix; if the sale is yours, `reconciler sale import` it first'
+  zh: '版本 {next} 将永久取代活动 {activity} 的版本 {foreign}。本数据库没有登记该版本，它可能属于其他环境。请改用其他活动 ID、redis.db 或 redis.key_prefix；如果确实是本环境的秒杀，请先执行 `reconciler sale import`'
 mistake.never_current:
   en: 'nobody could buy version {number} of activity {activity}, since gateways sell only the highest, {highest}: use {highest} to join it, or {higher} to replace it'
   zh: '网关只售卖最高版本 {highest}，因此无人能够抢购活动 {activity} 的版本 {number}。加入现有版本请填 {highest}，取代它请填 {higher}'
@@ -437,8 +437,8 @@ mistake.hidden_sku:
   en: '{sku} ({state})'
   zh: '{sku}（{state}）'
 mistake.hides:
-  en: 'gateways would look for every SKU of activity {activity} in version {next}, so nobody could buy SKU {skus} any more: list all SKUs in the new version, or change the current one with `scope replace`, `scope supply` or `scope reschedule`'
-  zh: '网关将在版本 {next} 中查找活动 {activity} 的所有 SKU，因此无人能再抢购 SKU {skus}。请把所有 SKU 都列入新版本，或用 `scope replace`、`scope supply` 或 `scope reschedule` 修改当前版本'
+  en: 'gateways would look for every SKU of activity {activity} in version {next}, so nobody could buy SKU {skus} any more: list all SKUs in the new version, or change the current one with `sale replace`, `sale supply` or `sale reschedule`'
+  zh: '网关将在版本 {next} 中查找活动 {activity} 的所有 SKU，因此无人能再抢购 SKU {skus}。请把所有 SKU 都列入新版本，或用 `sale replace`、`sale supply` 或 `sale reschedule` 修改当前版本'
 mistake.same_times:
   en: 'SKUs that have different times would all get the same: name one with `--sku`, or move each one''s own end with `--longer-by`'
   zh: '时间各不相同的 SKU 将被改成相同的时间。请用 `--sku` 指定一个，或用 `--longer-by` 分别延长'
@@ -491,8 +491,8 @@ roll.shortage:
 roll.excess:
   en: >-
     SKU {sku}: Redis offers {excess} more than your stock table has free, so the last buyers may be rejected.
-    Correct the table, or run `reconciler scope supply {flags} --follow --reason shortage` if it is right.
-  zh: SKU {sku}：Redis 中的可售数量比库存表的空闲库存多 {excess}，最后的用户可能被拒绝。请更正库存表；如果库存表无误，请运行 `reconciler scope supply {flags} --follow --reason shortage`。
+    Correct the table, or run `reconciler sale supply {flags} --follow --reason shortage` if it is right.
+  zh: SKU {sku}：Redis 中的可售数量比库存表的空闲库存多 {excess}，最后的用户可能被拒绝。请更正库存表；如果库存表无误，请运行 `reconciler sale supply {flags} --follow --reason shortage`。
 supply.withdraws_withheld:
   en: >-
     Your stock table lacks {lacking} of the sale's units, and a withdrawal takes those first. So withdrawing {units} leaves buyers {fewer} fewer.
@@ -545,20 +545,20 @@ left_out.unopened:
   zh: 其创建或版本切换尚未完成，还未开始售卖。请重新运行该命令。
 left_out.reopened:
   en: >-
-    It was closed permanently, but Redis has lost that and may sell again. Close it once more: `reconciler scope close
+    It was closed permanently, but Redis has lost that and may sell again. Close it once more: `reconciler sale close
     {flags}`
-  zh: 该秒杀已永久关闭，但 Redis 丢失了这一状态，可能仍在售卖。请再次关闭：`reconciler scope close {flags}`
+  zh: 该秒杀已永久关闭，但 Redis 丢失了这一状态，可能仍在售卖。请再次关闭：`reconciler sale close {flags}`
 left_out.rolling:
   en: >-
-    A roll has paused it. Finish that with `{command}`, or abort it with `reconciler scope roll --activity {activity}
+    A roll has paused it. Finish that with `{command}`, or abort it with `reconciler sale roll --activity {activity}
     --abort`
-  zh: 版本切换已将其暂停。用 `{command}` 完成切换，或用 `reconciler scope roll --activity {activity} --abort` 取消切换。
+  zh: 版本切换已将其暂停。用 `{command}` 完成切换，或用 `reconciler sale roll --activity {activity} --abort` 取消切换。
 left_out.paused:
-  en: '{why}. It stays paused until you run `reconciler scope resume {flags}`'
-  zh: '{why}。它将保持暂停，直到执行 `reconciler scope resume {flags}`'
+  en: '{why}. It stays paused until you run `reconciler sale resume {flags}`'
+  zh: '{why}。它将保持暂停，直到执行 `reconciler sale resume {flags}`'
 left_out.pause_lost:
-  en: '{why}. Redis has lost that pause, so it is selling. Pause it again with `reconciler scope pause {flags}`'
-  zh: '{why}。但 Redis 丢失了这次暂停，它仍在售卖。请再次暂停：`reconciler scope pause {flags}`'
+  en: '{why}. Redis has lost that pause, so it is selling. Pause it again with `reconciler sale pause {flags}`'
+  zh: '{why}。但 Redis 丢失了这次暂停，它仍在售卖。请再次暂停：`reconciler sale pause {flags}`'
 pause.lost:
   en: 'SKU {skus}: Redis has lost buckets. Their pause is recorded, so a rebuild will not open them.'
   zh: SKU {skus}：Redis 已丢失其库存桶。暂停已记录，重建后不会开放。

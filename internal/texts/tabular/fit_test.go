@@ -53,7 +53,7 @@ b    -`},
 func TestAFittedTableKeepsEveryValueAtAnyWidth(t *testing.T) {
 	t.Parallel()
 
-	const command = "`reconciler scope pause --activity 10001 --sku 88001 --reason \"价格 有误\"`"
+	const command = "`reconciler sale pause --activity 10001 --sku 88001 --reason \"价格 有误\"`"
 
 	header := table.Row{"KIND", "SCOPE", "COUNT", "RESERVATION", "WHAT", "SEEN"}
 	rows := []table.Row{{"short row", "unreadable"}}

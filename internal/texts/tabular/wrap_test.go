@@ -9,7 +9,7 @@ import (
 
 func TestWrappedProseFitsAndKeepsCommandsWhole(t *testing.T) {
 	t.Parallel()
-	const command = "`reconciler scope pause --activity 10001 --sku 88001 --reason \"价格 有误\"`"
+	const command = "`reconciler sale pause --activity 10001 --sku 88001 --reason \"价格 有误\"`"
 	withoutBlanks := func(text string) string { return strings.Join(strings.Fields(text), "") }
 
 	for _, text := range []string{
@@ -36,7 +36,7 @@ func TestACommandWithoutBackticksStaysWhole(t *testing.T) {
 
 	for _, command := range []string{
 		`"reconciler migrate evidence --resume"`,
-		`reconciler scope supply --activity 10001 --dry-run --add 500 --reason "delivery 4711"`,
+		`reconciler sale supply --activity 10001 --dry-run --add 500 --reason "delivery 4711"`,
 		`reconciler task approve 12 --action resend`,
 	} {
 		wrapped := Wrap("the view is suspended: run "+command+", and then try again", 30)

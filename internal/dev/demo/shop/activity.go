@@ -50,7 +50,7 @@ type Execer interface {
 
 // Open makes the activity's keys in Redis, ACTIVE from now on for the given
 // time and kept for as long again, and its row in shop.stock. It registers
-// nothing with the daemon: that is `reconciler scope create`.
+// nothing with the daemon: that is `reconciler sale create`.
 func (a Activity) Open(ctx context.Context, scripts *lua.Runner, db Execer, duration time.Duration) error {
 	now := time.Now()
 	batch := scripts.Batch()

@@ -155,7 +155,7 @@ var acrossVersions = regexp.MustCompile(`(?m)^SKU (\S+) over all its versions: (
 // checkScopeTables expects the figures of a rolled SKU in a line below the table, which has only its current version.
 func (c *checker) checkScopeTables() {
 	const sku, version, bucket = 1, 2, 3 // columns
-	listed, out := parseTable(c.run("scope", "list")), c.run("scope", "show")
+	listed, out := parseTable(c.run("sale", "list")), c.run("sale", "show")
 	shown, sums, rolled := parseTable(out), map[string]figures{}, map[string]figures{}
 	for _, row := range shown.rows {
 		sums[row[sku]] = sums[row[sku]].plus(shown.figures(row))
@@ -163,13 +163,13 @@ func (c *checker) checkScopeTables() {
 		if i := slices.IndexFunc(listed.rows, func(other []string) bool { return slices.Equal(other[:bucket+1], row[:bucket+1]) }); i >= 0 {
 			inList = listed.figures(listed.rows[i])
 		}
-		c.want(fmt.Sprint("scope list of ", row[:bucket+1]), inList, map[string]int64{"TOTAL": shown.figures(row)["TOTAL"]})
+		c.want(fmt.Sprint("sale list of ", row[:bucket+1]), inList, map[string]int64{"TOTAL": shown.figures(row)["TOTAL"]})
 	}
 	for _, match := range acrossVersions.FindAllStringSubmatch(out, -1) {
 		rolled[match[1]] = table{head: []string{"TOTAL", "SOLD", "AVAILABLE"}}.figures(match[2:])
 	}
 	for name, n := range c.skus {
-		where := "scope show of " + name
+		where := "sale show of " + name
 		c.want(where, sums[name], map[string]int64{"AVAILABLE": c.OnSale[name], "UNDECIDED": 0})
 		if slices.ContainsFunc(listed.rows, func(row []string) bool { return row[sku] == name && row[version] != listed.rows[0][version] }) {
 			c.want(where, rolled[name], map[string]int64{"TOTAL": n.total, "SOLD": n.sold, "AVAILABLE": n.available})

@@ -20,7 +20,7 @@ func (s *Shop) CreateSale(sku string, units, buckets int) {
 	s.tb.Helper()
 
 	s.Exec(`INSERT INTO stock (activity_id, sku_id, total) VALUES ($1, $2, $3)`, Activity, sku, units)
-	s.Run("scope", "create", "--activity", Activity, "--sku", sku, "--version", "1",
+	s.Run("sale", "create", "--activity", Activity, "--sku", sku, "--version", "1",
 		"--total", strconv.Itoa(units), "--buckets", strconv.Itoa(buckets), "--starts", "now", "--ends", "+2h")
 }
 
@@ -28,7 +28,7 @@ func (s *Shop) CreateSale(sku string, units, buckets int) {
 func (s *Shop) Roll(buckets int) {
 	s.tb.Helper()
 
-	s.Run("scope", "roll", "--activity", Activity, "--version", strconv.Itoa(s.newestVersion()+1),
+	s.Run("sale", "roll", "--activity", Activity, "--version", strconv.Itoa(s.newestVersion()+1),
 		"--buckets", strconv.Itoa(buckets), "--reason", "another bucket count", "--yes")
 }
 

@@ -104,7 +104,7 @@ func PostgresStore(tb testing.TB, url string, options ...pgstore.Option) *pgstor
 }
 
 // Register writes the version of a scope into the registry, active and
-// confirmed, as `reconciler scope create` leaves it.
+// confirmed, as `reconciler sale create` leaves it.
 func Register(tb testing.TB, databaseURL string, of reservation.Scope, units ...int64) {
 	tb.Helper()
 	store, err := pgstore.Open(tb.Context(), Postgres(databaseURL))

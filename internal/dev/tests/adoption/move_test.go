@@ -115,9 +115,9 @@ func (m *move) decidesNothing() {
 	before := m.stockOfAll("released_total")
 	for _, line := range []string{
 		"run --once", "reconcile --deep --repair --yes --output json",
-		"scope create --activity " + m.activity + " --sku other --version 1 --total 1 --starts now --ends +1h",
-		"scope resume --activity " + m.activity + " --sku " + guideSKU + " --version 1",
-		"scope roll --activity " + m.activity,
+		"sale create --activity " + m.activity + " --sku other --version 1 --total 1 --starts now --ends +1h",
+		"sale resume --activity " + m.activity + " --sku " + guideSKU + " --version 1",
+		"sale roll --activity " + m.activity,
 	} {
 		if out, exit, log := m.command(strings.Fields(line)...); exit != 3 || !strings.Contains(out+log, "postgres designate") {
 			m.t.Errorf("reconciler %s: exit status %d, want 3 and the remedy\n%s%s", line, exit, out, log)

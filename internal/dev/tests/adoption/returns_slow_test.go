@@ -45,7 +45,7 @@ func TestSlowCancelledOrdersAreSoldAgain(t *testing.T) {
 	says(`"reason": "status_lags"`, "status", "--output", "json")
 	l.env = append(l.env, "RECONCILER_MODE=act")
 	says(`"returned": 1`, "run", "--once", "--output", "json")
-	says(`cancelled orders gave 1 back`, "scope", "show", "--activity", l.activity, "--sku", first.SKUID, "--version", "1")
+	says(`cancelled orders gave 1 back`, "sale", "show", "--activity", l.activity, "--sku", first.SKUID, "--version", "1")
 	says(`order is cancelled`, "show", "reservation", first.ReservationID)
 
 	cancelled()

@@ -65,13 +65,13 @@ func sellRollAndLoseRedis(t *testing.T, startGateway func(*sale), startConsumer 
 	s.start(stacktest.Program(t), "run")
 	expect("/buy", form("alice", "user", "not valid"), client.CodeInvalidRequest)
 	for _, each := range []string{sku, otherSKU} {
-		s.run(stacktest.Program(t), "scope", "create", "--activity", s.ActivityID, "--sku", each, "--version", "1",
+		s.run(stacktest.Program(t), "sale", "create", "--activity", s.ActivityID, "--sku", each, "--version", "1",
 			"--total", "30", "--buckets", "3", "--starts", "now", "--ends", "+2h")
 	}
 	expect("/buy", form("alice", "retry", "1"), "ORDER_CREATED")
 	expect("/result", form("alice", "sku", ""), client.CodeNotFound) // the default SKU
 
-	s.run(stacktest.Program(t), "scope", "roll", "--activity", s.ActivityID, "--reason", "more buckets", "--buckets", "4", "--yes")
+	s.run(stacktest.Program(t), "sale", "roll", "--activity", s.ActivityID, "--reason", "more buckets", "--buckets", "4", "--yes")
 	newcomers := 0
 	s.await("the gateway to follow the roll", func() bool {
 		newcomers++

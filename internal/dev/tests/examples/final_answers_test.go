@@ -61,7 +61,7 @@ func leaveEveryDeadEnd(t *testing.T, startGateway func(*sale)) {
 	expect("sold out", "loser", sku, "SOLD_OUT", "SOLD_OUT")
 	expect("a typo", "loser", "8801", client.CodeNotOnSale, client.CodeNotOnSale)
 
-	s.run(stacktest.Program(t), "scope", "create", "--activity", s.ActivityID, "--sku", "88002", "--version", "2", "--total", "1", "--starts", "now", "--ends", "+2h")
+	s.run(stacktest.Program(t), "sale", "create", "--activity", s.ActivityID, "--sku", "88002", "--version", "2", "--total", "1", "--starts", "now", "--ends", "+2h")
 	newcomers := 0
 	s.await("the gateway to see the next round", func() bool { newcomers++; return ask("/buy", buyer(newcomers), sku) == "VERSION_MISMATCH" })
 	expect("left behind", "winner", sku, "ORDER_CREATED", "ORDER_CREATED")

@@ -156,7 +156,7 @@ func (s *promotedShop) wantDelivery(want string, messages ...reservation.OrderMe
 
 func (s *promotedShop) supply(units string) {
 	s.t.Helper()
-	s.Run("scope", "supply", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "1", "--add", units, "--reason", "more")
+	s.Run("sale", "supply", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "1", "--add", units, "--reason", "more")
 }
 
 func (s *promotedShop) wantRoom(want string) {
@@ -268,7 +268,7 @@ func TestSlowALostRestorationDoesNotRaiseTheQuota(t *testing.T) {
 	s := openPromotedShop(t)
 	follow := func(total int) {
 		s.Exec(`UPDATE stock SET total = $1`, total)
-		s.Run("scope", "supply", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "1", "--follow", "--reason", "stocktaking")
+		s.Run("sale", "supply", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "1", "--follow", "--reason", "stocktaking")
 		s.awaitSQL(fmt.Sprintf(withheld, 5-total))
 	}
 

@@ -228,7 +228,7 @@ func TestDoctorSaysWhereTheQuotaDoesNotApply(t *testing.T) {
 		s.Exec(step.undo)
 	}
 
-	s.Run("scope", "create", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "2",
+	s.Run("sale", "create", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "2",
 		"--total", "5", "--buckets", "1", "--starts", "now", "--ends", "+2h")
 	s.sell(1)
 	s.wantText(s.quotaRows(), "ok: orders without a version are refused only when all live versions")

@@ -61,9 +61,9 @@ func TestStatusAndDoctorShowThePlainShopsGateways(t *testing.T) {
 	faulty.Stop()
 	shows("status", `stopped +unchecked`, `SOLD_OUT 2`)
 
-	shop.Run("scope", "close", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "1")
+	shop.Run("sale", "close", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "1")
 	shop.Exec(`UPDATE stock SET total = total + 5`)
-	shop.Run("scope", "create", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "2", "--total", "5", "--starts", "+2h", "--ends", "+3h")
+	shop.Run("sale", "create", "--activity", plainshop.Activity, "--sku", plainshop.SKU, "--version", "2", "--total", "5", "--starts", "+2h", "--ends", "+3h")
 	shows("status", `The next sale starts in`, `starts at .*: ready`)
 
 	healthy.Stop()

@@ -84,7 +84,7 @@ func openSale(t *testing.T, stack *devstack.Stack, redisAddrs []string, units, b
 	t.Helper()
 	s := openShop(t, stack, redisAddrs)
 	s.units, s.Buckets = units, buckets
-	s.run(stacktest.Program(t), "scope", "create", "--activity", s.ActivityID, "--sku", sku, "--version", "1",
+	s.run(stacktest.Program(t), "sale", "create", "--activity", s.ActivityID, "--sku", sku, "--version", "1",
 		"--total", strconv.FormatInt(units, 10), "--buckets", strconv.FormatInt(buckets, 10), "--starts", "now", "--ends", "+2h")
 	return s
 }

@@ -34,7 +34,7 @@ func TestSlowServiceAnswersThroughARoll(t *testing.T) {
 	s.start(consumerProgram)
 
 	roll := answercheck.Period{From: time.Now()}
-	s.run(stacktest.Program(t), "scope", "roll", "--activity", s.ActivityID, "--reason", "more buckets", "--buckets", "4", "--yes")
+	s.run(stacktest.Program(t), "sale", "roll", "--activity", s.ActivityID, "--reason", "more buckets", "--buckets", "4", "--yes")
 	buyers.awaitWinners()
 	roll.Until = time.Now()
 

@@ -97,7 +97,7 @@ func TestBenchServiceCost(t *testing.T) {
 const soldOutSKU = "88002"
 
 func (s servedShop) sellOut() {
-	s.run(stacktest.Program(s.t), "scope", "create", "--activity", s.ActivityID, "--sku", soldOutSKU, "--version", "1", "--total", "1", "--starts", "now", "--ends", "+2h")
+	s.run(stacktest.Program(s.t), "sale", "create", "--activity", s.ActivityID, "--sku", soldOutSKU, "--version", "1", "--total", "1", "--starts", "now", "--ends", "+2h")
 	s.closedLoop(1, 1, func(user string, first bool) (string, error) {
 		return s.pool.post("/v1/reserve", purchaseJSON(s.ActivityID, soldOutSKU, user, first))
 	}, "QUEUED")

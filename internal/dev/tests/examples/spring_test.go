@@ -23,7 +23,7 @@ sed -i '/DECIDE:.*key_prefix/d' adoption/config.yaml
 reconciler adopt apply adoption --postgres "$ADMIN_URL"
 cd adoption
 psql "$SHOP_URL" -c 'INSERT INTO seckill_goods VALUES (7, 1, 3)'
-reconciler scope create --activity 7 --sku 1 --version 1 --total 3 --starts now --ends +1h
+reconciler sale create --activity 7 --sku 1 --version 1 --total 3 --starts now --ends +1h
 RECONCILER_MODE=act reconciler run 2>daemon.log &
 reconciler gateway 2>gateway.log &`
 
@@ -78,7 +78,7 @@ func TestSlowSpringShop(t *testing.T) {
 // tryNewCustomersSale has one member click twice for SKU 1 and once for SKU 2, before any of the clicks has an order.
 func (r *reader) tryNewCustomersSale(backend string) {
 	r.enter(`psql "$SHOP_URL" -c 'INSERT INTO seckill_goods VALUES (8, 1, 5, true), (8, 2, 5, true)'
-		for sku in 1 2; do reconciler scope create --activity 8 --sku $sku --version 1 --total 5 --starts now --ends +1h; done`)
+		for sku in 1 2; do reconciler sale create --activity 8 --sku $sku --version 1 --total 5 --starts now --ends +1h; done`)
 
 	buy := func(member, sku int, request, want string) {
 		const call = `curl -s -H 'X-Member: %d' --json '{"activity_id": 8, "sku_id": %d, "request_id": %q, "resume": "retry"}' http://%s/buy`

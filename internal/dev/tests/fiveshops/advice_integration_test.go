@@ -135,7 +135,7 @@ func (s *shop) regainGatewayGrants() {
 
 func (s *shop) renameStockColumn() {
 	s.asDaemon(0, "migrate evidence --suspend")
-	s.asDaemon(0, "scope create --activity 10001 --sku "+sku+" --version 1 --total 10 --starts now --ends +1h")
+	s.asDaemon(0, "sale create --activity 10001 --sku "+sku+" --version 1 --total 10 --starts now --ends +1h")
 	s.exec(`ALTER TABLE depot.stock ALTER sold TYPE bigint; ALTER TABLE depot.stock RENAME sold TO taken`)
 
 	s.wantSaid(s.asDaemon(0, "migrate evidence --resume"), "order_evidence is installed", "stock_evidence no longer fits")

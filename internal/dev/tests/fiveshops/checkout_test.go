@@ -26,7 +26,7 @@ func TestOrdersMayBeNumberedAfterTheInsert(t *testing.T) {
 	sold := s.sell(2)
 	numbered, unnumbered := sold[0], sold[1]
 	s.exec(`UPDATE t_order SET order_no = $1 WHERE reservation_id = $2`, numberOf(numbered), numbered.ID)
-	s.run(0, "scope", "import", "--all", "--config", "adoption/config.yaml")
+	s.run(0, "sale", "import", "--all", "--config", "adoption/config.yaml")
 	s.set("ROCKETMQ_NAME_SERVERS=" + s.stack.NameServer().Addr())
 	report, _ := s.report(0, "reconcile", "--deep", "--config", "adoption/config.yaml")
 	s.wantFindings(report)

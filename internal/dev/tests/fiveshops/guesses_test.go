@@ -110,7 +110,7 @@ func TestAWrongInstallationIsCaught(t *testing.T) {
 
 	topic, group := stacktest.Topic(t, s.stack, 1)
 	s.set("POSTGRES_URL="+strings.Replace(s.url, "postgres@", "seckill_reconciler@", 1), "REDIS_ADDRS="+s.stack.Redis().Addr(), "MODE=act", "ROCKETMQ_NAME_SERVERS="+s.stack.NameServer().Addr(), "ROCKETMQ_TOPIC="+topic, "ROCKETMQ_CONSUMER_GROUP="+group, "FENCER_SETTLE=1ms")
-	s.run(0, "scope", "import", "--all")
+	s.run(0, "sale", "import", "--all")
 	inRedis := func(r reservation.Reservation, field string) string {
 		return s.redis.HGet(t.Context(), s.keys.Reservation(r.Scope(), r.ID), field).Val()
 	}

@@ -55,7 +55,7 @@ func (s *shop) relyOnFiles() {
 func (s *shop) sellThroughGateway(dir string) {
 	s.t.Helper()
 
-	s.run(0, "scope", "create", "--config", "adoption/config.yaml", "--activity", "10001", "--sku", sku, "--version", "1", "--total", "10", "--starts", "now", "--ends", "+1h")
+	s.run(0, "sale", "create", "--config", "adoption/config.yaml", "--activity", "10001", "--sku", sku, "--version", "1", "--total", "10", "--starts", "now", "--ends", "+1h")
 
 	backend := buyer.Service{Addr: stacktest.FreeAddr(s.t), Token: strings.TrimSpace(s.planned("../" + dir + "/gateway.token")), Unmarked: true}
 	cmd := s.command("gateway", "--config", filepath.Join(s.dir, dir, "gateway.yaml"), "--listen", backend.Addr)

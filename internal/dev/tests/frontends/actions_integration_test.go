@@ -85,9 +85,9 @@ var wantOfActivity = map[string]effect{
 
 // These commands have the same effect as the API, but their exit status tells a script to run them again.
 var incompleteCommands = map[string]string{
-	"resume/lost":                     "scope resume" + saleFlags,
-	"resume/paused and lost":          "scope resume" + saleFlags,
-	"abandon/unreachable beside lost": "scope close --activity $A --lost --yes",
+	"resume/lost":                     "sale resume" + saleFlags,
+	"resume/paused and lost":          "sale resume" + saleFlags,
+	"abandon/unreachable beside lost": "sale close --activity $A --lost --yes",
 }
 
 func TestEveryFrontEndHasTheSameEffect(t *testing.T) {

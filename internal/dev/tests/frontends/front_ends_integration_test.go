@@ -37,7 +37,7 @@ const (
 func (s *shop) frontEnds(action string) []frontEnd {
 	form := fields{"reason": reason}
 	button := fields{"reason": reason, "action": action}
-	command := "scope " + action
+	command := "sale " + action
 	page := "/" + action
 
 	var ways []frontEnd
@@ -49,7 +49,7 @@ func (s *shop) frontEnds(action string) []frontEnd {
 		return []frontEnd{s.command("transfer cancel t$A")}
 	case "abandon":
 		form["lost"] = "true"
-		return []frontEnd{s.command("scope close --activity $A --lost --yes"), s.console(activityPath+"/close", form), s.api(activityPath+"/close", form)}
+		return []frontEnd{s.command("sale close --activity $A --lost --yes"), s.console(activityPath+"/close", form), s.api(activityPath+"/close", form)}
 	case "reschedule":
 		form["longer_by"] = "1h"
 		command += " --longer-by 1h --yes"
@@ -79,7 +79,7 @@ func (s *shop) creations(list, version string) []frontEnd {
 		"starts": s.starts.Format(time.RFC3339), "ends": s.ends.Format(time.RFC3339),
 	}
 
-	words := []string{"scope create --file", file}
+	words := []string{"sale create --file", file}
 	for name, value := range form {
 		words = append(words, "--"+name, value)
 	}

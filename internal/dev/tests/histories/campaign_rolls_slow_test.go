@@ -98,7 +98,7 @@ func (c *campaign) rollActivity(s step) {
 func (c *campaign) judgeBriefStop(s step) {
 	const addsUpFor = 11 * time.Minute // from docs/operate/calls.md
 	if len(c.newNotifications()) > 0 && time.Since(c.recoveredAt) <= addsUpFor {
-		c.awaitNotification(0, critical, "scope roll --activity "+s.option("activity"))
+		c.awaitNotification(0, critical, "sale roll --activity "+s.option("activity"))
 		c.awaitRecovery()
 	}
 }
@@ -219,7 +219,7 @@ func (c *campaign) abandonRoll(s step, roll operation) {
 		c.notef("abandoned: %s", c.attempt(s, roll))
 		c.exec(`DROP FUNCTION shop.time_out CASCADE`)
 	}
-	c.awaitNotification(time.Minute, critical, "scope roll --activity "+s.option("activity"))
+	c.awaitNotification(time.Minute, critical, "sale roll --activity "+s.option("activity"))
 	c.command(s, roll)
 	c.awaitRecovery()
 }

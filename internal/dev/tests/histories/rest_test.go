@@ -169,7 +169,7 @@ func (w *world) pausedByRoll() bool {
 
 // toldToFinishRoll reports whether a notice, a refused approval or a refused addition has advised that since the last roll.
 func (w *world) toldToFinishRoll() bool {
-	adviceOf := map[string][]string{"approve": {"has begun: finish it"}, "offer": {finishTheRoll, "run `scope roll` again first"}}
+	adviceOf := map[string][]string{"approve": {"has begun: finish it"}, "offer": {finishTheRoll, "run `sale roll` again first"}}
 
 	for i, s := range slices.Backward(w.played) {
 		if s.verb() == "roll" {

@@ -113,7 +113,7 @@ var (
 	commandInText = regexp.MustCompile("`reconciler ([^`]+)`")
 	taskInText    = regexp.MustCompile(`(?:/tasks/|reconciler task \w+ )(\d+)`)
 	// lastResort are commands that give something up permanently. A step that has one is left to somebody who knows the shop.
-	lastResort = regexp.MustCompile(`scope close|--action (release|resend)|--reservation `)
+	lastResort = regexp.MustCompile(`sale close|--action (release|resend)|--reservation `)
 )
 
 // inCircles is how often the same step may be followed in vain.
@@ -239,7 +239,7 @@ func (d *simulation) follow(advice string, needed func() bool) (acted bool) {
 		return false
 	}
 	for _, match := range commandInText.FindAllStringSubmatch(advice, -1) {
-		if !needed() && !strings.HasPrefix(match[1], "scope resume") {
+		if !needed() && !strings.HasPrefix(match[1], "sale resume") {
 			continue
 		}
 		if outcome := d.run(strings.Fields(match[1])); outcome != "" {
@@ -321,32 +321,32 @@ func (d *simulation) run(words []string) string {
 		return d.approveAndFollow(words[2], flag("action"), flag("max") != "")
 	case command == "task resolve":
 		return d.inConsole("tasks/"+words[2], map[string]string{"action": "resolve", "reason": reason}, &struct{}{})
-	case command == "scope pause":
+	case command == "sale pause":
 		return d.setState(target, "PAUSED")
-	case command == "scope resume":
+	case command == "sale resume":
 		return d.setState(target, "ACTIVE")
-	case command == "scope close" && d.redis.HGet(d.ctx, reservation.DefaultKeyspace.Meta(d.scopes(target)[0]), "state").Val() == "CLOSED":
+	case command == "sale close" && d.redis.HGet(d.ctx, reservation.DefaultKeyspace.Meta(d.scopes(target)[0]), "state").Val() == "CLOSED":
 		return d.byHand(step{"state", target, "to=CLOSED"})
-	case command == "scope unhold":
+	case command == "sale unhold":
 		return d.restartRepairs("hold", step{"unhold", target})
 	case command == "mode act":
 		return d.restartRepairs("observe", step{"mode", "act"})
-	case command == "scope roll" && slices.Contains(words, "--abort") && d.pausedByRoll():
+	case command == "sale roll" && slices.Contains(words, "--abort") && d.pausedByRoll():
 		return d.inDaemon(operatorName, words, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
 			return manager(cli).AbortRoll(ctx, activity, operatorName, reason)
 		})
-	case command == "scope roll" && (d.rolling() || d.pausedByRoll()):
+	case command == "sale roll" && (d.rolling() || d.pausedByRoll()):
 		return d.rollThrough(step{"roll"})
-	case command == "scope import":
+	case command == "sale import":
 		return d.inDaemon(operatorName, words, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
 			return "done", manager(cli).ImportCounted(ctx, d.onSale[0].VersionID(), operatorName)
 		})
-	case command == "scope reschedule":
+	case command == "sale reschedule":
 		return d.inDaemon(operatorName, words, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
 			_, err := manager(cli).SetTimes(ctx, []reservation.VersionID{d.scopes(target)[0].VersionID()}, sales.Times{}, operatorName, reason)
 			return "done", err
 		})
-	case command == "scope supply" && flag("add") == "N":
+	case command == "sale supply" && flag("add") == "N":
 		t := d.count()
 		if units := max(int64(len(t.lacking)), t.taken-d.ledger.granted, t.current.Orders-t.current.Total); units > 0 {
 			outcome := d.byHand(stepf("supply %s units=%d delivery=%d", target, units, d.second()))

@@ -53,6 +53,7 @@ func (s surface) run(t *testing.T, args ...string) string {
 
 var (
 	commandList    = regexp.MustCompile(`(?s)\n(Available Commands|Start here):\n.*`)
+	aliasList      = regexp.MustCompile(`\nAliases:\n  (.+)`)
 	subcommandLine = regexp.MustCompile(`(?m)^  ([a-z-]+) `)
 	flagLine       = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[a-z-]+)`)
 	metricRow      = regexp.MustCompile("(?m)^\\| `(seckill_\\w+)")
@@ -75,9 +76,22 @@ func (s surface) commands(t *testing.T, path ...string) []string {
 	}
 	children := commandList.FindString(help)
 	for _, child := range subcommandLine.FindAllStringSubmatch(children, -1) {
-		found = append(found, s.commands(t, slices.Concat(path, child[1:])...)...)
+		for _, spelling := range s.spellings(t, slices.Concat(path, child[1:])) {
+			found = append(found, s.commands(t, append(slices.Clone(path), spelling)...)...)
+		}
 	}
 	return found
+}
+
+// spellings returns the name of a command and its aliases.
+func (s surface) spellings(t *testing.T, path []string) []string {
+	t.Helper()
+
+	if listed := aliasList.FindStringSubmatch(s.run(t, append(path, "--help")...)); listed != nil {
+		return strings.Split(listed[1], ", ")
+	}
+
+	return path[len(path)-1:]
 }
 
 // settings loads two files, because the gateway's and the consumer's settings are listed only if one of them is given.

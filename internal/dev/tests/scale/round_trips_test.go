@@ -24,7 +24,7 @@ func TestManySKUsShareTheirRoundTrips(t *testing.T) {
 	s := newShop(t)
 	const n = 150
 	var scopes []reservation.Scope
-	s.wantEach("scope create", n, 2, func() { scopes = s.create(n, 1) })
+	s.wantEach("sale create", n, 2, func() { scopes = s.create(n, 1) })
 	quick := func() { s.compare(reconcile.Options{}, n) }
 	s.reserve(scopes, "sold", 1, ordered...)
 	s.wantEach("quick comparison", n, 0.5, quick)
@@ -39,7 +39,7 @@ func TestManySKUsShareTheirRoundTrips(t *testing.T) {
 	s.wantEach("quick comparison, with orders that name no version", n, 0.5, quick)
 	s.exec(`UPDATE shop.orders SET activity_version = 1`)
 	s.skus = 0
-	s.wantEach("scope create of the next version", n, 2, func() { s.create(n, 2) })
+	s.wantEach("sale create of the next version", n, 2, func() { s.create(n, 2) })
 }
 
 func TestADeepReconciliationOfSmallScopes(t *testing.T) {

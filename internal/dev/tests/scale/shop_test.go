@@ -91,7 +91,7 @@ func (s *shop) exec(sql string, args ...any) {
 	saletest.Exec(s.t, s.db, sql, args...)
 }
 
-// create opens n more SKUs, as `scope create --file` does.
+// create opens n more SKUs, as `sale create --file` does.
 func (s *shop) create(n int, version int64) (scopes []reservation.Scope) {
 	s.t.Helper()
 	specs := make([]sales.Spec, n)

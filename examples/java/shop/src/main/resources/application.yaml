@@ -1,7 +1,7 @@
 # The variables are those that `make up` writes to .run/env.
 shop:
   sale:
-    # As given to `reconciler scope create`. Its SKUs, versions and buckets are read from Redis.
+    # As given to `reconciler sale create`. Its SKUs, versions and buckets are read from Redis.
     activity: "10001"
     # For requests that name no SKU.
     sku: "88001"
