@@ -16,8 +16,8 @@ func TestButtonsOfCommands(t *testing.T) {
 		`task approve 7 --action accept --reason "why not"`: "/tasks/7?action=accept#proposals",
 		"task resolve 7": "/tasks/7#decide",
 		"task show TASK": "/tasks",
-		`task approve --kind k --cause "a: b" --action accept`:           "/tasks/group?action=accept&cause=a%3A+b&kind=k#proposals",
-		"task list --kind oversold":                                      "/tasks?kind=oversold",
+		`task approve --kind k --cause "a: b" --action accept`:          "/tasks/group?action=accept&cause=a%3A+b&kind=k#proposals",
+		"task list --kind oversold":                                     "/tasks?kind=oversold",
 		"sale pause" + version + " --bucket 0":                          "/scopes/1/b.2/3/pause?bucket=0",
 		"sale resume --activity 1":                                      "/activities/1/resume",
 		"sale close --activity 1 --sku SKU --version VERSION":           "/activities/1#sales", // never all, where the advice means one
@@ -30,10 +30,10 @@ func TestButtonsOfCommands(t *testing.T) {
 		"sale supply" + version + " --follow":                           "",
 		"sale reschedule" + version + " --ends +1h":                     "/scopes/1/b.2/3/reschedule?ends=%2B1h",
 		"sale roll --activity 1":                                        "",
-		"reconcile --deep":                                               "/jobs#job-reconcile-deep",
-		"reconcile --deep --repair":                                      "",
-		"job resume fencer":                                              "/jobs#job-fencer",
-		"doctor":                                                         "",
+		"reconcile --deep":                                              "/jobs#job-reconcile-deep",
+		"reconcile --deep --repair":                                     "",
+		"job resume fencer":                                             "/jobs#job-fencer",
+		"doctor":                                                        "",
 	} {
 		got := buttonFor("reconciler "+call, "")
 		if got.path != want || want != "" && texts.Word("do_"+got.name).IsZero() && texts.Action(got.name).IsZero() {
