@@ -70,10 +70,10 @@ func (s *Service) serveAPI(w http.ResponseWriter, r *http.Request) {
 		route, answer = s.buy(w, r)
 	case path == pathReserve:
 		route = routeReserve
-		answer = call(s, w, r, parseRequest, s.backend.reserve, client.NextRepeat)
+		answer = call(s, w, r, parseRequest, s.reserve, client.NextRepeat)
 	case path == pathLookup:
 		route = routeLookup
-		answer = call(s, w, r, parseQuery, s.backend.lookup, client.NextPoll)
+		answer = call(s, w, r, parseQuery, s.lookup, client.NextPoll)
 	case path == pathAvailability:
 		route = routeAvailability
 		answer = s.availability(w, r)
@@ -109,7 +109,17 @@ func (s *Service) unknownRoute(r *http.Request) response {
 }
 
 // handleFunc answers the requests of one route.
-type handleFunc[T any] func(context.Context, T) (client.Reply, error)
+type handleFunc[T any] func(context.Context, T) response
+
+func (s *Service) reserve(ctx context.Context, request client.Request) response {
+	reply, _, err := s.backend.reserve(ctx, &request)
+	return s.explain(ctx, request.UserID, reply, err)
+}
+
+func (s *Service) lookup(ctx context.Context, query client.Query) response {
+	reply, _, err := s.backend.lookup(ctx, query)
+	return s.explain(ctx, query.UserID, reply, err)
+}
 
 // readCall returns the body of an authorized call, or else the response. An app that follows again makes the same call once more.
 func (s *Service) readCall(w http.ResponseWriter, r *http.Request, again client.Next) (_ []byte, rejection *response) {
@@ -152,14 +162,14 @@ func call[T any](s *Service, w http.ResponseWriter, r *http.Request, parse func(
 		return reject(http.StatusBadRequest, err.Error())
 	}
 
-	return s.explain(handle(tracedContext(r), request))
+	return handle(tracedContext(r), request)
 }
 
 // explain makes the response. It tells an error of package client to whoever can fix it: the caller, or the operator.
-func (s *Service) explain(reply client.Reply, err error) response {
+func (s *Service) explain(ctx context.Context, userID string, reply client.Reply, err error) response {
 	if busy, ok := errors.AsType[*client.BusyError](err); ok {
 		s.metrics.busy.WithLabelValues(busy.Kind).Inc()
-		s.logBusy(busy)
+		s.logBusy(ctx, userID, busy)
 	}
 	refused, ok := errors.AsType[*client.RefusedError](err)
 	switch {
@@ -172,23 +182,6 @@ func (s *Service) explain(reply client.Reply, err error) response {
 		}
 	}
 	return response{Reply: reply, status: http.StatusOK}
-}
-
-func (s *Service) logBusy(busy *client.BusyError) {
-	const message = "buyers get SYSTEM_BUSY, and their apps will try again"
-
-	if busy.Kind == client.KindCanceled || errors.Is(busy, context.Canceled) || !s.log.due(busy.Kind) {
-		return
-	}
-
-	timedOut := errors.Is(busy, context.DeadlineExceeded) || errors.Is(busy, os.ErrDeadlineExceeded)
-	if !timedOut || busy.Attempts == 0 {
-		s.log.Warn(message, "", busy)
-		return
-	}
-
-	s.log.Warn(message, "", busy, "redis_timeout", s.settings.EffectiveRedisTimeout().String(),
-		"advice", "Redis did not answer in time: check Redis and the network, and raise gateway.redis_timeout if a round trip takes over half of it")
 }
 
 var errTooLarge = fmt.Errorf("the body is larger than %d KiB", maxBodyBytes>>10)

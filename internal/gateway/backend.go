@@ -143,16 +143,11 @@ func notConnected(requestID string) error {
 	return &client.BusyError{RequestID: requestID, Kind: lua.KindName(lua.ErrUnreachable), Err: redisstore.ErrUnreachable}
 }
 
-func (b *backend) reserve(ctx context.Context, r client.Request) (client.Reply, error) {
-	reply, _, err := b.reserveWithVersion(ctx, &r)
-	return reply, err
-}
-
-// reserveWithVersion also returns the version of the reservation.
+// reserve also returns the version of the reservation.
 //
 // Its frame stays on the stack of every waiting buyer, and each copy of a [client.Result] adds 500 bytes to it.
 // Go starts new goroutines with stacks of the average size, so all work on the result belongs in [backend.finishPurchase].
-func (b *backend) reserveWithVersion(ctx context.Context, r *client.Request) (_ client.Reply, version int64, err error) {
+func (b *backend) reserve(ctx context.Context, r *client.Request) (_ client.Reply, version int64, err error) {
 	var result client.Result
 	if gateway := b.gateway.Load(); gateway != nil {
 		result, err = gateway.Reserve(ctx, *r)
@@ -172,12 +167,7 @@ func (b *backend) finishPurchase(ctx context.Context, result *client.Result, err
 	return client.ReplyToReserve(*result, err)
 }
 
-func (b *backend) lookup(ctx context.Context, query client.Query) (client.Reply, error) {
-	reply, _, err := b.lookupWithVersion(ctx, query)
-	return reply, err
-}
-
-func (b *backend) lookupWithVersion(ctx context.Context, query client.Query) (_ client.Reply, version int64, err error) {
+func (b *backend) lookup(ctx context.Context, query client.Query) (_ client.Reply, version int64, err error) {
 	var found client.Found
 	if gateway := b.gateway.Load(); gateway != nil {
 		found, err = gateway.Lookup(ctx, query)

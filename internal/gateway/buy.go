@@ -77,7 +77,9 @@ func (s *Service) buy(w http.ResponseWriter, r *http.Request) (countAs route, an
 		countAs = routeLookup
 	}
 
-	answer = s.explain(s.backend.buy(tracedContext(r), &c))
+	ctx := tracedContext(r)
+	reply, err := s.backend.buy(ctx, &c)
+	answer = s.explain(ctx, c.UserID, reply, err)
 	answer.RequestID = c.RequestID
 
 	if answer.status == http.StatusOK {
@@ -95,7 +97,7 @@ func (b *backend) buy(ctx context.Context, c *click) (client.Reply, error) {
 		return b.poll(ctx, c)
 	}
 
-	reply, version, err := b.reserveWithVersion(ctx, &c.Request)
+	reply, version, err := b.reserve(ctx, &c.Request)
 
 	// A click whose own reservation is lost first seeks its own order.
 	if lostOwn := c.lost && c.earlier == ""; lostOwn || reply.Code != codeAlreadyReserved {
@@ -108,7 +110,7 @@ func (b *backend) buy(ctx context.Context, c *click) (client.Reply, error) {
 }
 
 func (b *backend) poll(ctx context.Context, c *click) (client.Reply, error) {
-	reply, version, err := b.lookupWithVersion(ctx, c.query())
+	reply, version, err := b.lookup(ctx, c.query())
 	return b.preferOrder(ctx, c, version, reply), err
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/gatewayreport"
+	"github.com/seckill/reconciler/internal/telemetry"
 )
 
 // What one caller may send or hold up.
@@ -41,6 +42,7 @@ type Service struct {
 	metrics  *metrics
 	tokens   tokens
 	backend  *backend
+	users    telemetry.UserHasher // for the log
 
 	encryption *tls.Config // nil without TLS
 	keys       gatewayreport.Keys
@@ -59,6 +61,8 @@ type server struct {
 // Start listens and serves in the background, whether or not the stores answer. End it with [Service.Stop].
 func Start(ctx context.Context, c config.Config, version string, logger *slog.Logger) (*Service, error) {
 	s := &Service{settings: c.Gateway, log: newThrottledLog(logger), metrics: newMetrics(version), failed: make(chan error, 2)}
+	s.users = userHasher(c)
+
 	if err := s.Reload(c); err != nil {
 		return nil, err
 	}
