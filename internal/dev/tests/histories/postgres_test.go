@@ -133,7 +133,7 @@ func (w *world) adoptOrders() {
 		GRANT SELECT ON seckill.order_evidence TO seckill_daemon, seckill_operator`)
 }
 
-// moveOwnStock does an adopter's part of a roll (docs/reference/sales.md). A repetition moves what was cancelled since.
+// moveOwnStock does an adopter's part of a roll (docs/reference/rounds.md). A repetition moves what was cancelled since.
 func (w *world) moveOwnStock(from, to int64) {
 	w.exec(`
 		WITH old AS (SELECT activity_id, sku_id, total, sold FROM shop.stock WHERE activity_version = $1),

@@ -256,7 +256,7 @@ func rollSale(d *simulation, s step) string {
 	})
 }
 
-// rollThrough rolls as docs/reference/sales.md says, which takes a second command only if the first has stopped.
+// rollThrough rolls as docs/reference/rounds.md says, which takes a second command only if the first has stopped.
 func (d *simulation) rollThrough(s step) string {
 	if t := d.count(); !t.selling {
 		return skipped("the sale is over")

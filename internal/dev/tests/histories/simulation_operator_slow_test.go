@@ -83,7 +83,7 @@ func (d *simulation) errand(s step, do func() string) string {
 		outcome := do()
 		d.notef("person: %s: %s", s, outcome)
 		refusedWithdrawal := s.verb() == "supply" && s.number("units") < 0 // buyers may have been faster
-		// A roll cannot end before silent declines expire (docs/reference/sales.md).
+		// A roll cannot end before silent declines expire (docs/reference/rounds.md).
 		heldBySilence := strings.Contains(outcome, "of them are older than") && d.count().silent > 0
 		d.expectf(!failed(outcome) || !healthy || refusedWithdrawal || heldBySilence, "step: a command fails in a healthy shop: %s: %s", s, outcome)
 	})

@@ -83,7 +83,7 @@ func (d *simulation) judgeNotices(t tally, h summary) {
 }
 
 // judgeSoldOut checks that somebody is called if buyers hear SOLD_OUT while the SKU's only row has units that an earlier version has
-// left behind. After a delivery, the figures cannot tell whether those units were added (docs/reference/sales.md).
+// left behind. After a delivery, the figures cannot tell whether those units were added (docs/reference/rounds.md).
 func (d *simulation) judgeSoldOut(t tally) {
 	if t.leftBehind > 0 {
 		d.leftBehindAt = time.Now()
