@@ -1,5 +1,6 @@
-# The settings of `reconciler consume`, with their defaults. A change needs a restart. The format and
-# the variables' names are those of config.yaml. Keep the consumer section and RECONCILER_CONSUMER_*
+# The settings of `reconciler consume`, with their defaults. A change needs a restart.
+# docs/reference/settings.md explains the format and the variables' names.
+# Keep the consumer section and RECONCILER_CONSUMER_*
 # away from the daemon, which must not have a login that writes orders.
 
 # The built-in order consumer, `reconciler consume`. See docs/reference/consumer.md.

@@ -1,5 +1,5 @@
-# The settings of `reconciler gateway`, with their defaults. The format and the variables' names are
-# those of config.yaml. Keep the gateway section and RECONCILER_GATEWAY_* away from the daemon,
+# The settings of `reconciler gateway`, with their defaults. docs/reference/settings.md explains the
+# format and the variables' names. Keep the gateway section and RECONCILER_GATEWAY_* away from the daemon,
 # which does not need the gateway's secrets.
 
 # The gateway service, `reconciler gateway`. See docs/reference/gateway.md.

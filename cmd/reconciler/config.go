@@ -12,7 +12,7 @@ import (
 
 func newConfig(a *app) *cobra.Command {
 	cmd := group("config", "Check and show the settings",
-		"Settings come from config.yaml, overridden by RECONCILER_* variables, overridden by flags.",
+		"Settings come from config.yaml, overridden by RECONCILER_* variables, overridden by flags.\ndocs/reference/settings.md describes each setting.",
 		newConfigCheck(a), newConfigShow(a), newConfigToken(a))
 	cmd.Example = "  reconciler config check"
 	return cmd

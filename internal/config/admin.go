@@ -70,7 +70,8 @@ func (k *checker) listen(a Admin) {
 	}
 	if len(a.TrustedProxy.Addresses) == 0 {
 		k.failf("admin.tls_cert_file", "is needed, as tokens would go over the network in the clear: "+
-			"give a certificate, listen on a loopback address such as 127.0.0.1, or name the proxy that terminates TLS in admin.trusted_proxy.addresses")
+			"give a certificate, listen on a loopback address such as 127.0.0.1, name the proxy that terminates TLS in admin.trusted_proxy.addresses, "+
+			"or delete admin.change_token_sha256 and admin.read_token_sha256 if nobody needs a token")
 	} else if public, err := a.Public(); err == nil && (public == nil || public.Scheme != "https") {
 		k.failf("admin.public_url", "must be the proxy's https address, as tokens would otherwise reach the proxy in the clear")
 	}

@@ -9,8 +9,8 @@
 // settings that contradict each other are errors that name the path and where
 // the value came from. No error and no listing shows a secret.
 //
-// The comments on the fields below are the documentation of config.yaml at the
-// root of the repository. It, gateway.yaml and docs/config.schema.json are generated from them:
+// The comments on the fields below are the documentation of the settings. docs/reference/settings.md,
+// gateway.yaml, consumer.yaml and docs/config.schema.json are generated from them:
 //
 //	go test ./internal/config -run TestConfigFile -update
 package config
@@ -357,8 +357,8 @@ type Fencer struct {
 	Recheck time.Duration `yaml:"recheck" reload:"yes"`
 	// Minimum time between sending a message and the early recovery of its unexpired
 	// reservation, which records an order or rejection in Redis, and resends a lost message
-	// once. Raise it to 30s only if a failover can lose commits and PostgreSQL shows no
-	// timeline, as on Aurora. That gives the standby time to catch up.
+	// up to max_resends times. Raise it to 30s only if a failover can lose commits and
+	// PostgreSQL shows no timeline, as on Aurora. That gives the standby time to catch up.
 	// 0: do nothing before expiry.
 	FirstLook time.Duration `yaml:"first_look" reload:"yes"`
 	// How to handle a reservation whose message is proven absent. resend: resend up to

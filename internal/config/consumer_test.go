@@ -17,8 +17,8 @@ func generateConsumer(t *testing.T) []byte {
 
 	var text bytes.Buffer
 
-	text.WriteString("# The settings of `reconciler consume`, with their defaults. A change needs a restart. The format and\n" +
-		"# the variables' names are those of config.yaml. Keep the consumer section and RECONCILER_CONSUMER_*\n" +
+	text.WriteString("# The settings of `reconciler consume`, with their defaults. A change needs a restart.\n" +
+		"# docs/reference/settings.md explains the format and the variables' names.\n# Keep the consumer section and RECONCILER_CONSUMER_*\n" +
 		"# away from the daemon, which must not have a login that writes orders.\n")
 	writeStruct(t, &text, comments(t), reflect.ValueOf(Default()), "", func(path string) bool { return strings.HasPrefix(path, "consumer") })
 

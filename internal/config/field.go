@@ -56,7 +56,7 @@ func envName(path string) string {
 }
 
 // fields lists every setting in the order of the struct, which is the order of
-// config.yaml.
+// docs/reference/settings.md.
 var fields = walk(reflect.TypeFor[Config](), "", nil)
 
 func walk(t reflect.Type, prefix string, index []int) []field {

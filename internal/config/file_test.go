@@ -18,14 +18,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-var update = flag.Bool("update", false, "write config.yaml, gateway.yaml, consumer.yaml and docs/config.schema.json from the comments and defaults in config.go")
+var update = flag.Bool("update", false, "write docs/reference/settings.md, gateway.yaml, consumer.yaml and docs/config.schema.json from the comments and defaults in config.go")
 
 const rootFile = "../../config.yaml"
 
-// TestConfigFile proves that config.yaml and its JSON Schema name every setting with its default
+// TestConfigFile proves that the reference and the JSON Schema name every setting with its default
 // and its documentation.
 func TestConfigFile(t *testing.T) {
-	for file, want := range map[string][]byte{rootFile: generate(t), gatewayFile: generateGateway(t), consumerFile: generateConsumer(t), schemaFile: generateSchema(t)} {
+	for file, want := range map[string][]byte{settingsPage: generatePage(t), gatewayFile: generateGateway(t), consumerFile: generateConsumer(t), schemaFile: generateSchema(t)} {
 		if *update {
 			if err := os.WriteFile(file, want, 0o644); err != nil {
 				t.Fatal(err)
@@ -41,46 +41,27 @@ func TestConfigFile(t *testing.T) {
 	}
 }
 
-// TestConfigFileIsDefault reads the file as a user would, independently of how
-// it was generated.
-func TestConfigFileIsDefault(t *testing.T) {
+// The shipped file changes nothing, and leaves most settings to the defaults of later releases.
+func TestConfigFileIsAScreenOfDefaults(t *testing.T) {
+	const screen = 45
+
 	l, err := Load(Options{File: rootFile, Environ: []string{}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if diff := cmp.Diff(Default(), l.Config, cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("config.yaml and Default differ (-default +file):\n%s", diff)
 	}
+
 	text, err := os.ReadFile(rootFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var tree map[string]any
-	if err := yaml.Unmarshal(text, &tree); err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range fields {
-		if _, named := l.origins[f.path]; named == (f.service() != "") { // a service's settings have their own file
-			t.Errorf("config.yaml names %s: %t", f.path, named)
-		}
-	}
-}
 
-// generate writes config.yaml from the struct, its comments and its defaults.
-func generate(t *testing.T) []byte {
-	t.Helper()
-	var b bytes.Buffer
-	b.WriteString(`# All settings, with their defaults. Flags override environment variables, which
-# override this file. A variable's name is the path in upper case: scanner.send_grace
-# is RECONCILER_SCANNER_SEND_GRACE. Lists in variables are comma-separated.
-# Durations need a unit: 300ms, 3s, 10m, 24h.
-# Settings marked "Reloadable" take effect on SIGHUP (systemctl reload).
-# All others need a restart.
-# ` + "`reconciler config check`" + ` validates the settings; ` + "`reconciler config show`" + ` prints the effective values.
-# For editors, docs/config.schema.json describes this file as a JSON Schema.
-`)
-	writeStruct(t, &b, comments(t), reflect.ValueOf(Default()), "", func(path string) bool { return path != "gateway" && path != "consumer" })
-	return b.Bytes()
+	if lines := bytes.Count(text, []byte("\n")); lines > screen {
+		t.Errorf("config.yaml has %d lines", lines)
+	}
 }
 
 func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflect.Value, prefix string, wanted func(path string) bool) {
@@ -97,21 +78,9 @@ func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflec
 			writeStruct(t, b, docs, v.Field(i), prefix, wanted)
 			continue
 		}
-		doc := docs[v.Type().Name()+"."+sf.Name]
-		if doc == "" {
-			t.Errorf("%s.%s has no comment", v.Type().Name(), sf.Name)
-		}
+		doc := describe(t, docs, v.Type(), sf)
 		if depth == 0 {
 			b.WriteString("\n")
-		}
-		if oneOf := sf.Tag.Get("oneof"); oneOf != "" {
-			doc += "\nOne of: " + strings.Join(strings.Fields(oneOf), ", ") + "."
-		}
-		if sf.Tag.Get("secret") != "" {
-			doc += "\nTo read it from a file, set " + name + fileSuffix + " instead."
-		}
-		if fileIndex(v.Type(), sf.Name, nil) != nil {
-			doc += "\nA running daemon picks up changes to that file."
 		}
 		if sf.Tag.Get("reload") != "" {
 			doc += "\nReloadable."
@@ -126,6 +95,30 @@ func writeStruct(t *testing.T, b *bytes.Buffer, docs map[string]string, v reflec
 		}
 		fmt.Fprintf(b, "%s%s: %s\n", indent, name, yamlValue(t, v.Field(i).Interface()))
 	}
+}
+
+// describe returns a setting's comment, and what its tags add.
+func describe(t *testing.T, docs map[string]string, section reflect.Type, sf reflect.StructField) string {
+	t.Helper()
+
+	doc := docs[section.Name()+"."+sf.Name]
+	if doc == "" {
+		t.Errorf("%s.%s has no comment", section.Name(), sf.Name)
+	}
+
+	if oneOf := sf.Tag.Get("oneof"); oneOf != "" {
+		doc += "\nOne of: " + strings.Join(strings.Fields(oneOf), ", ") + "."
+	}
+
+	if sf.Tag.Get("secret") != "" {
+		doc += "\nTo read it from a file, set " + sf.Tag.Get("yaml") + fileSuffix + " instead."
+	}
+
+	if fileIndex(section, sf.Name, nil) != nil {
+		doc += "\nA running daemon picks up changes to that file."
+	}
+
+	return doc
 }
 
 func yamlValue(t *testing.T, value any) string {

@@ -30,8 +30,8 @@ func among(settings []string) func(path string) bool {
 func generateGateway(t *testing.T) []byte {
 	t.Helper()
 	var own, shared bytes.Buffer
-	own.WriteString(`# The settings of ` + "`reconciler gateway`" + `, with their defaults. The format and the variables' names are
-# those of config.yaml. Keep the gateway section and RECONCILER_GATEWAY_* away from the daemon,
+	own.WriteString(`# The settings of ` + "`reconciler gateway`" + `, with their defaults. docs/reference/settings.md explains the
+# format and the variables' names. Keep the gateway section and RECONCILER_GATEWAY_* away from the daemon,
 # which does not need the gateway's secrets.
 `)
 	writeStruct(t, &own, comments(t), reflect.ValueOf(Default()), "", func(path string) bool { return strings.HasPrefix(path, "gateway") })

@@ -151,12 +151,29 @@ func (l *loader) addFile(name string) error {
 	defer file.Close()
 	top, err := YAML(file)
 	if err != nil {
-		return err
+		return explainRepeatedSection(err)
 	}
 	values := layer{}
 	l.readSection(values, name, "", top)
 	l.add(values)
 	return nil
+}
+
+// plannedSections are those that `adopt plan` writes for a new shop, with what to do if the shop has added one again.
+var plannedSections = map[string]string{
+	"returns": "If `adopt plan` wrote the first `returns:`, reselling is on already. Move any other setting into that section, and delete the second one",
+	"admin": "If `adopt plan` wrote the first `admin:`, console.token signs you in already. Move your settings into that section, and delete the second one. " +
+		"Keep one change_token_sha256, or none if you want only single sign-on",
+}
+
+func explainRepeatedSection(err error) error {
+	for section, advice := range plannedSections {
+		if strings.Contains(err.Error(), fmt.Sprintf("mapping key %q already defined", section)) {
+			return fmt.Errorf("%w. %s", err, advice)
+		}
+	}
+
+	return err
 }
 
 // readSection gathers the values below prefix. A key without a value leaves the default.

@@ -24,7 +24,7 @@ type Setting struct {
 	Origin string `json:"origin,omitempty"`
 }
 
-// Settings lists every setting in the order of config.yaml, secrets masked. The sections of the gateway service and
+// Settings lists every setting in the order of [Config], secrets masked. The sections of the gateway service and
 // the consumer are listed only if one of their settings is given.
 func (l Loaded) Settings() []Setting {
 	v := reflect.ValueOf(l.Config)
