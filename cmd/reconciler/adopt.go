@@ -51,6 +51,10 @@ On request it also prepares the stock view, the gateway service and the consumer
   gateway.token  with --gateway: the token for your backend
   consumer.yaml  with --consumer LOGIN: the built-in consumer's settings, without a password
 
+With --gateway, a shop is new if Redis has no sale and no order in the SELECT has a reservation
+id. Its config.yaml gets mode: act, and with --stock also returns.enabled: true. It gets the
+console's token too, in console.token. Every other shop starts with mode: observe.
+
 No service is modified. It prompts for anything that it cannot detect, or marks it with a
 comment in the file. This includes the order table, unless the data identifies it. With
 --orders FILE, the trigger is installed on the table that supplies the SELECT's reservation
@@ -68,7 +72,7 @@ version. If you change the columns, plan again.
 The gateway's login, seckill_gateway, can only read claims and the order view. If it exists
 already, it keeps its password, which you add to gateway.postgres_url.
 
-A rerun replaces the plan in DIR, and keeps its key, token and passwords. An edited gateway.yaml
+A rerun replaces the plan in DIR, and keeps its key, tokens and passwords. An edited gateway.yaml
 stays, and the plan names the settings to review in it. If you have moved that file away, put
 it back first, or its key and password are not kept. A rerun fails if:
 
@@ -179,6 +183,8 @@ func (a *app) printPlan(dir string, replaces bool, risks []texts.Text, next text
 	if contents.Gateway {
 		a.printLines(a.stdout, texts.Say("adopt.planned_gateway"))
 	}
+
+	a.printLines(a.stdout, adopt.Choices(dir)...)
 
 	if len(risks) > 0 {
 		a.printLines(a.stdout, texts.Text{}, texts.Say("adopt.risks", "file", filepath.Join(dir, adopt.ImpactFile)))
@@ -315,11 +321,25 @@ func (a *app) printFirstReport(c config.Config, r *reconcile.Report, allImported
 	return render.WriteInZone(a.stdout, render.FormatTable, c.Language, c.Zone(), r)
 }
 
+// stepsForDaemon says how to start the daemon, and which of its settings are left to the shop.
+func stepsForDaemon(file string, c config.Config) texts.Text {
+	steps := []texts.Text{texts.Say("adopt.applied", "file", file)}
+	if c.Mode == config.ModeObserve {
+		steps = append(steps, texts.Say("adopt.applied_observing"))
+	}
+
+	if c.Admin.ChangeTokenSHA256 == "" {
+		return texts.Sentences(append(steps, texts.Say("adopt.applied_no_login"))...)
+	}
+
+	return texts.Sentences(append(steps, texts.Say("adopt.applied_with_login"))...)
+}
+
 // finishAdoption checks the gateway's and the consumer's settings, if the plan has any, and prints the next steps.
 func (a *app) finishAdoption(ctx context.Context, dir string, contents adopt.Contents, daemon config.Loaded) error {
-	done := texts.Say("adopt.applied", "file", a.configFile)
-	if contents.Addition {
-		done = texts.Say("adopt.applied_addition")
+	done := texts.Say("adopt.applied_addition")
+	if !contents.Addition {
+		done = stepsForDaemon(a.configFile, daemon.Config)
 	}
 
 	next := []texts.Text{{}, done}

@@ -102,7 +102,6 @@ func (s *shop) adopt() {
 	plan.Stdin = strings.NewReader(ordersSQL)
 	s.succeeds(plan)
 
-	s.edit("config.yaml", `.*DECIDE:.*\n`, "")
 	s.succeeds(s.command(nil, "adopt", "apply", ".", "--postgres", s.adminURL))
 }
 

@@ -173,6 +173,18 @@ func (r rewriting) Query(ctx context.Context, sql string, args ...any) (pgx.Rows
 	return r.querier.Query(ctx, r.rewrite(sql), args...)
 }
 
+// notAPlaceholder leaves out the values that regular orders have in place of NULL, such as 0 or the nil UUID.
+const notAPlaceholder = `reservation_id !~ '^[0-]+$' COLLATE "C"`
+
+// HaveReservation reports whether any order has a reservation id.
+func (o *ShopOrders) HaveReservation(ctx context.Context) (found bool, _ error) {
+	err := o.shop.Read(ctx, "look for an order with a reservation", func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, o.byID(`SELECT EXISTS (SELECT FROM order_evidence WHERE `+notAPlaceholder+`)`)).Scan(&found)
+	})
+
+	return found, err
+}
+
 // Shown returns what the SELECT shows of the orders of these reservations or, if they have none, of some others. A value
 // that several orders have for their reservation id is left out: it may stand for "none".
 func (o *ShopOrders) Shown(ctx context.Context, ids []string) (shown []reservation.Reservation, _ error) {
@@ -191,7 +203,7 @@ func (o *ShopOrders) Shown(ctx context.Context, ids []string) (shown []reservati
 			shown, err = query(ctx, tx, scan, o.byID(fmt.Sprintf(few, `reservation_id = ANY ($1::text[])`)), ids)
 		}
 		if err == nil && len(shown) == 0 {
-			shown, err = query(ctx, tx, scan, o.byID(fmt.Sprintf(few, `reservation_id !~ '^[0-]+$' COLLATE "C"`)))
+			shown, err = query(ctx, tx, scan, o.byID(fmt.Sprintf(few, notAPlaceholder)))
 		}
 		return err
 	})

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pg/connstring"
 	"github.com/seckill/reconciler/internal/texts"
@@ -57,7 +56,7 @@ func (p Plan) addGateway(d *draft, s *setup, dir string) (err error) {
 	}
 
 	key := cmp.Or(earlier.Gateway.Key, rand.Text()+rand.Text())
-	d.content[GatewayFile] = p.gatewaySection(key, d.addToken(dir, earlier), url) + p.gatewayStores()
+	d.content[GatewayFile] = p.gatewaySection(key, d.addToken(dir, TokenFile, earlier.gatewayTokenHash()), url) + p.gatewayStores()
 	d.sameGatewayLogin = url == earlier.Gateway.PostgresURL
 	s.Marks += p.earlierGatewayWarnings(dir)
 
@@ -114,29 +113,6 @@ func (p Plan) differencesFromPlan(file string) ([]string, error) {
 	}
 
 	return differences(kept.Config, planned.Config), nil
-}
-
-// addToken returns the hash of the backend's token. It generates a token only if the earlier plan has left neither the
-// token nor its hash: the token's file may have been moved to the backend.
-func (d *draft) addToken(dir string, earlier earlierSecrets) (hash string) {
-	text, _ := read(filepath.Join(dir, TokenFile)) // an unreadable file keeps the draft from being saved
-	if token := strings.TrimSpace(text); token != "" {
-		return checksum(token)
-	}
-
-	hashes := earlier.Gateway.TokenSHA256
-	if len(hashes.Content) > 0 {
-		return hashes.Content[0].Value
-	}
-
-	if hashes.Value != "" {
-		return hashes.Value
-	}
-
-	token, hashed := admin.NewToken()
-	d.content[TokenFile] = token + "\n"
-
-	return hashed.String()
 }
 
 func (p Plan) gatewaySection(key, tokenHash, url string) string {

@@ -154,7 +154,7 @@ func TestBeforeTheFirstSaleThePlanAsksOnlyForWhatItLacks(t *testing.T) {
 		`{topic: t}`:                ": rocketmq.name_servers, rocketmq.consumer_group.",
 		`{name_servers: "mq:9876"}`: ": rocketmq.topic, rocketmq.consumer_group.",
 	} {
-		text, err := Plan{Found: &check.Result{}, Settings: loadSettings(t, "rocketmq: "+given)}.configYAML("", "UTC")
+		text, err := Plan{Found: &check.Result{}, Settings: loadSettings(t, "rocketmq: "+given)}.configYAML("", "UTC", "")
 		if err != nil || !strings.Contains(text, want) || strings.Contains(text, "--rocketmq") || strings.Contains(text, "own tool") {
 			t.Errorf("with %s: %v\n%s", given, err, text)
 		}

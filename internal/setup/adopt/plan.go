@@ -34,6 +34,8 @@ const (
 	TokenFile   = "gateway.token"
 
 	ConsumerFile = "consumer.yaml"
+
+	ConsoleTokenFile = "console.token"
 )
 
 // files are those that a plan without options needs.
@@ -54,6 +56,7 @@ type Plan struct {
 	Consumer string // the shop's login for the built-in consumer; "" for none
 
 	addition bool // see [Plan.WriteAddition]
+	newShop  bool // see [Plan.recognizeNewShop]
 	pooled   bool // postgres.url leads to a pooler
 }
 
@@ -80,6 +83,11 @@ func (p Plan) Write(ctx context.Context, dir string, shop *pgstore.Shop) error {
 	}
 
 	s.Zone, err = p.proposeZone(ctx, shop, db, stock)
+	if err != nil {
+		return err
+	}
+
+	p.newShop, err = p.recognizeNewShop(ctx, shop)
 	if err != nil {
 		return err
 	}
@@ -120,7 +128,7 @@ func (p Plan) addDaemon(d *draft, s *setup, dir string) (err error) {
 
 	d.ownSelect = p.Found.OwnSelect
 	d.content[OrdersFile] = p.ordersSQL()
-	d.content[ConfigFile], err = p.configYAML(password, s.DB.Zone)
+	d.content[ConfigFile], err = p.configYAML(password, s.DB.Zone, p.consoleTokenHash(d, dir))
 
 	return err
 }

@@ -17,18 +17,18 @@ const redisReader = "seckill-reader"
 
 // configYAML writes what was found, and what the plan was told about reaching the services, except for their secrets.
 // password is that of a new login of the daemon.
-func (p Plan) configYAML(password, databaseZone string) (string, error) {
+func (p Plan) configYAML(password, databaseZone, tokenHash string) (string, error) {
 	c := p.Settings.Config
 	url, err := connstring.AsLogin(c.Postgres.URL, daemonLogin, password)
 	if err != nil {
 		return "", fmt.Errorf("postgres.url: %w", err)
 	}
 	var y strings.Builder
-	y.WriteString(p.shopSettings(databaseZone))
+	y.WriteString(p.shopSettings(databaseZone, tokenHash))
 	y.WriteString("\n" + p.comment(texts.Say("adopt.config_detected")))
 	y.WriteString(p.discovery())
 	y.WriteString("redis:\n  addrs: " + flow(c.Redis.Addrs) + "\n")
-	if p.Found.Report == nil {
+	if p.Found.Report == nil && !p.newShop {
 		y.WriteString(p.mark("  #", texts.Say("adopt.mark_no_sale", "prefix", c.Redis.KeyPrefix, "db", c.Redis.DB)))
 	}
 	if c.Redis.Username == redisReader {
@@ -62,13 +62,13 @@ func (p Plan) configYAML(password, databaseZone string) (string, error) {
 }
 
 // shopSettings are those that a shop must decide. The unset sections are comments, so that a script can still append its own.
-func (p Plan) shopSettings(databaseZone string) string {
+func (p Plan) shopSettings(databaseZone, tokenHash string) string {
 	return p.comment(texts.Say("adopt.config_decide")) +
-		"\n" + p.comment(texts.Say("adopt.config_mode")) + "mode: observe\n" +
+		"\n" + p.modeSetting() +
 		"\n" + p.comment(texts.Say("adopt.config_locale")) + "language: " + p.Settings.Config.Language + "\n" + p.zoneSettings(databaseZone) +
-		"\n" + p.comment(texts.Say("adopt.config_login")) + "# admin:\n#   change_token_sha256: SHA256\n" +
+		"\n" + p.loginSetting(tokenHash) +
 		"\n" + p.comment(texts.Say("adopt.config_notify")) + "# notify:\n#   dingtalk:\n#     url: WEBHOOK_URL\n" +
-		"\n" + p.comment(texts.Say("adopt.config_reselling")) + "# returns:\n#   enabled: true\n"
+		"\n" + p.resellingSetting()
 }
 
 // discovery imports the sales that the shop creates without `sale create`. A shop that starts with the gateway service

@@ -577,11 +577,26 @@ adopt.replaced:
   en: It replaces the earlier plan there. No edit was lost.
   zh: 它已取代该目录中原有的方案，没有丢失任何改动。
 adopt.config_decide:
-  en: These are the settings that a shop must decide. `reconciler config show` lists all others.
-  zh: 以下是商城必须自行决定的配置。其余配置可用 `reconciler config show` 查看。
+  en: These are the settings that a shop must decide. docs/reference/settings.md lists all others.
+  zh: 以下是商城必须自行决定的配置。其余配置见 docs/reference/settings.md。
 adopt.config_mode:
   en: In observe mode the daemon only reports. Change it to act once you agree with `reconciler status`.
   zh: 在 observe 模式下，守护进程只报告不修改。认可 `reconciler status` 的判断后，请改为 act。
+adopt.config_mode_act:
+  en: In act mode the daemon repairs stuck reservations. In observe mode it would only report them.
+  zh: 在 act 模式下，守护进程会修复卡住的预占；在 observe 模式下只报告不修改。
+adopt.config_token:
+  en: The console login, as the hash of the token in console.token. To allow only single sign-on, delete change_token_sha256.
+  zh: 控制台登录：console.token 中令牌的哈希。如果只允许单点登录，请删除 change_token_sha256。
+adopt.new_shop:
+  en: 'Redis has no sale and no order has a reservation, so config.yaml is for a new shop: `mode: act`. Reselling stays off without `--stock`.'
+  zh: 'Redis 中没有秒杀，也没有带预占的订单，因此 config.yaml 按新商城生成：`mode: act`。未指定 `--stock`，因此不会重新售卖。'
+adopt.new_shop_resells:
+  en: 'Redis has no sale and no order has a reservation, so config.yaml is for a new shop: `mode: act`, and reselling is on.'
+  zh: 'Redis 中没有秒杀，也没有带预占的订单，因此 config.yaml 按新商城生成：`mode: act`，并已开启重新售卖。'
+adopt.planned_token:
+  en: Sign in to the console with the secret in console.token.
+  zh: 请用 console.token 中的令牌登录控制台，并注意保密。
 adopt.config_locale:
   en: The language (en or zh-Hans) and time zone of commands and notifications.
   zh: 命令和通知使用的语言（en 或 zh-Hans）与时区。
@@ -687,11 +702,17 @@ adopt.impact_cost:
   en: '- The trigger makes each flash-sale order''s transaction slower. docs/reference/performance.md says by how much.'
   zh: '- 触发器会增加每笔秒杀订单的事务耗时，具体数值见 docs/reference/performance.md。'
 adopt.applied:
-  en: >-
-    Installed. Copy {file} to /etc/reconciler/config.yaml, and run `systemctl enable --now reconciler`.
-    In `mode: observe` the daemon only reports; set `mode: act` once you agree with `reconciler status`.
-    Then set up the console login and a notification channel in that file (docs/adopt/adopting.md).
-  zh: '安装完成。请把 {file} 复制到 /etc/reconciler/config.yaml，并执行 `systemctl enable --now reconciler`。守护进程在 `mode: observe` 下只报告不修改；认可 `reconciler status` 的判断后，再设置 `mode: act`。最后在该文件中配置控制台登录和通知渠道（docs/adopt/adopting.md）。'
+  en: Installed. Copy {file} to /etc/reconciler/config.yaml, and run `systemctl enable --now reconciler`.
+  zh: 安装完成。请把 {file} 复制到 /etc/reconciler/config.yaml，并执行 `systemctl enable --now reconciler`。
+adopt.applied_observing:
+  en: 'In `mode: observe` the daemon only reports; set `mode: act` once you agree with `reconciler status`.'
+  zh: '守护进程在 `mode: observe` 下只报告不修改；认可 `reconciler status` 的判断后，再设置 `mode: act`。'
+adopt.applied_no_login:
+  en: Set up the console login and a notification channel in that file (docs/adopt/adopting.md).
+  zh: 请在该文件中配置控制台登录和通知渠道（docs/adopt/adopting.md）。
+adopt.applied_with_login:
+  en: Before a real sale, add a notification channel to that file (docs/operate/checklist.md).
+  zh: 正式秒杀之前，请在该文件中添加通知渠道（docs/operate/checklist.md）。
 adopt.impact_rule:
   en: '- The two lookups are queries on your order table, after the rollback. To refuse, commit `SELECT seckill.reject_reservation(reservation_id, reason)`. For every error and its action, see docs/reference/consumer.md.'
   zh: '- 其中两个查询在回滚之后针对你的订单表执行。拒绝预占时，请执行并提交 `SELECT seckill.reject_reservation(reservation_id, reason)`。各种错误及其处理方式见 docs/reference/consumer.md。'

@@ -19,12 +19,11 @@ const adoptSpringShop = `
 export RECONCILER_ROCKETMQ_TOPIC=$TOPIC RECONCILER_ROCKETMQ_CONSUMER_GROUP=$GROUP
 reconciler adopt plan adoption --orders "$EXAMPLES/spring/orders.sql" --stock "$EXAMPLES/spring/stock.sql" --gateway --consumer shop_app \
   --redis "$REDIS" --postgres "$ADMIN_URL" --rocketmq "$NAME_SERVER"
-sed -i '/DECIDE:.*key_prefix/d' adoption/config.yaml
 reconciler adopt apply adoption --postgres "$ADMIN_URL"
 cd adoption
 psql "$SHOP_URL" -c 'INSERT INTO seckill_goods VALUES (7, 1, 3)'
 reconciler sale create --activity 7 --sku 1 --version 1 --total 3 --starts now --ends +1h
-RECONCILER_MODE=act reconciler run 2>daemon.log &
+reconciler run 2>daemon.log &
 reconciler gateway 2>gateway.log &`
 
 func TestSlowSpringShop(t *testing.T) {

@@ -127,16 +127,16 @@ func TestOnePlanLeadsToAFirstPurchase(t *testing.T) {
 	before := s.structure()
 
 	secrets := func() string {
-		return s.planned("config.yaml") + s.planned("gateway.yaml") + s.planned("gateway.token")
+		return s.planned("config.yaml") + s.planned("gateway.yaml") + s.planned("gateway.token") + s.planned("console.token")
 	}
-	s.planFirstSale(0, "--gateway")
+	s.planFirstSale(0, "--gateway", "--stock", "stock.sql")
 	first := secrets()
 	out := s.planFirstSale(0, "--gateway", "--stock", "stock.sql")
 	if secrets() != first {
 		t.Errorf("planning again changed:\n%s\nto:\n%s", first, secrets())
 	}
 
-	s.wantQuestions("That is right before your first sale")
+	s.wantQuestions()
 	if strings.Contains(out, "--rocketmq") || strings.Contains(first, "discover") {
 		t.Errorf("the plan asks for a flag that it has, or expects a tool that creates sales:\n%s%s", out, first)
 	}
