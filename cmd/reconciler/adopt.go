@@ -226,8 +226,8 @@ anything. A plan that only adds to an installation has no config.yaml: pass the 
 and exits with 1.
 
 With a gateway.yaml, it fails after installing if that file's PostgreSQL login does not work,
-or its key prefix, Redis database or message settings differ from the daemon's. It goes by the
-two files, even if a variable overrides them. Different addresses, Redis modes or TLS settings
+or its key prefix, Redis database or message settings differ from the daemon's. It compares the
+two files themselves, and ignores environment variables that override them. Different addresses, Redis modes or TLS settings
 only cause a warning. It does not try the gateway's Redis and RocketMQ logins.
 
 To use a migration tool such as Flyway instead, follow the header of setup.sql. Later migrate

@@ -26,7 +26,7 @@ func newRebalance(a *app) *cobra.Command {
 		Use:   "rebalance",
 		Short: "Move spare stock to sold-out buckets that still have demand",
 		Long: `Counts each bucket's requests during --watch. A sold-out bucket with requests gets a share
-of the other buckets' spare units. Each of those keeps as many units as it had requests,
+of the other buckets' spare units. Each donor keeps as many units as it had requests,
 and at least rebalance.keep.
 
 --plan prints what each bucket would send or receive, and why. --apply makes the

@@ -36,8 +36,9 @@ starts, use "sale replace".
 
 To add a SKU to a campaign, give it the current version. The daemon restores the
 current_version key if Redis loses it. Nothing is written if a bucket of a listed SKU is
-unreadable, lost or abandoned, if your stock view spells an id differently, or if the
-gateway service rejects one; that is only a warning if the service has never reported.
+unreadable, lost or abandoned, or if your stock view spells an id differently. The same is
+true of an id that the gateway service would reject. If no gateway service has ever
+reported to the daemon, such an id only causes a warning.
 With the reference schema, it also adds the row to shop.stock.
 
 A new version replaces the current one immediately and permanently, even if it starts
@@ -93,11 +94,12 @@ its earliest start. On a terminal it prompts. Stock adjustments do not carry ove
 new version its rows if your stock table has one per version, and add it to any listed
 catalog of your gateways.
 
-An interrupted run leaves the campaign paused. Rerunning completes it, also after the
-start, and "sale resume" calls it off. A version that was called off stays registered as
-closed. A stock view with one row per SKU then shows the row under that version, so the
-selling one's stock is not compared until you replace or roll the campaign. If a Redis
-failover loses the new version, rebuild it like any lost sale.`,
+An interrupted run leaves the campaign paused. To complete the replacement, rerun the
+command, which also works after the start. To call the replacement off, run "sale resume".
+The unused new version then stays registered as closed. A stock view with one row per SKU
+shows the row under that closed version, so the daemon cannot compare the stock of the
+version on sale until you replace or roll the campaign. If a Redis failover loses the new
+version, rebuild it like any lost sale.`,
 		Example: `  reconciler sale replace --file skus.csv --activity 10001 --version 1 \
       --starts 2026-11-18T00:00:00Z --ends 2026-11-18T02:00:00Z --dry-run
   reconciler sale replace --file sale.yaml`,

@@ -74,8 +74,9 @@ and are listed. If the activity was never paused as a whole, it resumes every SK
 resume a sale that a roll paused, pass both --sku and --version. This aborts its roll.
 
 With one --sku and --version, it changes nothing while a bucket is unreachable: select the
-others with --bucket. If it skips a lost bucket, it resumes the others and exits with 1,
-where the API answers 200. Run it again after the rebuild, which keeps that bucket's pause.`,
+others with --bucket. If Redis has lost a bucket, the command resumes the others and exits
+with 1; the API answers 200 in that case. The lost bucket stays paused after its rebuild,
+so run the command again then.`,
 		Example: `  reconciler sale resume --activity 10001
   reconciler sale resume --activity 10001 --sku 88001 --version 7`,
 		Args: args(),
@@ -99,9 +100,10 @@ until the retention ends. If Redis has lost a bucket's meta or stock key, closin
 that bucket: the daemon stops managing it and opens no more tasks for it.
 
 If a Redis node is down, closing an activity closes what it can reach and exits with 3.
-Run it again when the node is back, or that node's buckets will sell again. So does --lost,
-where the API answers 200. Otherwise, one --sku and --version changes nothing while a bucket
-is unreachable: select the others with --bucket.
+Run it again when the node is back, or that node's buckets will sell again. With --lost,
+the command behaves in the same way, but the API answers 200 instead of an error.
+Without --lost, a close of one --sku and --version changes nothing while one of its buckets
+is unreachable. Close the reachable buckets with --bucket.
 
 On a terminal it prompts before closing a running sale. For several SKUs it always needs
 confirmation, so scripts must pass --yes.`,

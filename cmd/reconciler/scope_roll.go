@@ -33,11 +33,12 @@ reconciles the old version. Then it pauses the sale, waits for the other reserva
 reconciles again, closes the old version and opens the new one. Units that the shop lacks
 are withheld before buyers arrive.
 
-The pause lasts while the consumer's backlog shrinks, for up to three minutes or --wait;
-then the roll resumes the sale and fails. If the backlog stalls, or another reservation
-outlasts a minute's pause, it resumes the sale, waits and starts over. If those waits leave
-too little of --wait, it fails before the pause. After other failures the sale stays
-paused: roll again, or resume it with --abort.
+The sale stays paused while the consumer's backlog shrinks, for up to three minutes or
+--wait. If that time is not enough, the roll resumes the sale and fails. If the backlog
+stops shrinking, or a reservation is still undecided after a minute's pause, the roll resumes
+the sale, waits and starts over. If too little of --wait is left for another attempt, the
+roll fails without pausing again. After any other failure the sale stays paused: roll again,
+or resume the sale with --abort.
 
 Without the seckill.stock_evidence view, or if it has no row for a new version that has
 units, the roll stops as with --prepare and prints two totals. If your stock table has a

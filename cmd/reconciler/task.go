@@ -26,9 +26,9 @@ func newTask(a *app) *cobra.Command {
 	cmd := group("task", "List, approve and close tasks that need an operator",
 		`There is one task per kind, bucket and cause, however many reservations are affected. show
 explains a task and proposes repairs; approve applies them. With --kind, approve, resolve
-and reject act on a group of tasks. Halts must be handled individually, except that
-approve accepts all release_storm tasks of one --activity, and resolve all its
-tasks with the cause no_orders_here or not_refenced.`,
+and reject act on a group of tasks. Halts must be handled individually, with two
+exceptions. approve accepts all release_storm tasks of one --activity, and resolve accepts
+all of an activity's tasks with the cause no_orders_here or not_refenced.`,
 		newTaskList(a), newTaskShow(a), newTaskApprove(a), newTaskReject(a), newTaskResolve(a))
 	cmd.Example = "  reconciler task list"
 	return cmd

@@ -61,8 +61,8 @@ cancelled.
 
 Both buckets must be ACTIVE or PAUSED and not held, and the version's counters must add
 up. CLOSED buckets move units only to cover a deficit in the destination bucket. A bucket
-that has lost reservations cannot be a source, because they need its units, nor can one
-whose units may belong to orders without a version. A bucket allows 1,000 transfers and
+cannot be a source if Redis has lost some of its reservations, which need its units, or if
+its units may belong to orders without a version. A bucket allows 1,000 transfers and
 stock adjustments. With the setting mode: observe the command only validates. It is
 refused while the mode is switched to observe.
 

@@ -33,6 +33,8 @@ type phrase struct {
 	One   string `yaml:"one"` // replaces EN if {n} is 1
 	ZH    string `yaml:"zh"`
 	Steps []Text `yaml:"steps"` // of a cause
+
+	Retired bool `yaml:"retired"` // a cause that only earlier releases have stored
 }
 
 func (p phrase) text() Text { return Text{p.EN, p.ZH} }

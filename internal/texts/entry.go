@@ -211,8 +211,11 @@ func Kinds() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(kinds())), func(name string) bool { return kinds()[name].SameAs != "" })
 }
 
-// Causes lists the entries of causes.yaml.
-func Causes() []string { return slices.Sorted(maps.Keys(causes())) }
+// Causes lists the entries of causes.yaml that this release can report.
+func Causes() []string {
+	all := slices.Sorted(maps.Keys(causes()))
+	return slices.DeleteFunc(all, func(name string) bool { return causes()[name].Retired })
+}
 
 // Alerts lists the entries of alerts.yaml.
 func Alerts() []string { return slices.Sorted(maps.Keys(alerts())) }

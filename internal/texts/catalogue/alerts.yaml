@@ -16,8 +16,8 @@ SeckillReconcilerDown:
     - en: If it exits with status 3, run `reconciler doctor`. For status 1, run `reconciler config check`.
       zh: 退出码为 3 时执行 `reconciler doctor`，为 1 时执行 `reconciler config check`。
     - en: >-
-        If you removed this installation, or changed its labels and addresses at the same time, silence the alert with
-        these exact labels. It resolves after a day.
+        If you removed this installation, or changed its labels and addresses at the same time, silence the alert for exactly the labels
+        that it shows. The alert resolves after a day.
       zh: 如果已下线该部署，或同时更改了它的标签和地址，请按这组标签精确静默该告警，一天后它会自动结束。
   wait:
     en: Safe to wait between sales. During a sale, escalate after ten minutes.
@@ -137,7 +137,7 @@ SeckillDependencyDown:
     zh: Redis、PostgreSQL 或 RocketMQ 不可用
   means:
     en: >-
-      If the shop cannot reach it either, purchases fail or orders are not created. The daemon releases nothing while
+      If the shop cannot reach that service either, purchases fail or orders are not created. The daemon releases nothing while
       evidence is missing.
     zh: 如果商城也连不上，用户将无法抢购或无法出单。证据不全时守护进程不会释放库存。
   steps:
@@ -278,7 +278,7 @@ SeckillReservationsOverdue:
     en: Expired reservations are piling up
     zh: 过期预占积压
   means:
-    en: Their units are released late, so the sale may appear sold out too early.
+    en: The units of these reservations are released late, so the sale may appear sold out too early.
     zh: 库存回补变慢，秒杀可能提前显示售罄。
   steps:
     - en: 'Find out what is blocking them: `reconciler status`. If lookups are failing, see `SeckillEvidenceFailing`.'
@@ -738,8 +738,8 @@ SeckillCatalogMismatch:
     - en: If the `kind` label is `version`, add that version to the catalog of every gateway, with its bucket count and a new secret.
       zh: '`kind` 标签为 `version`：把该版本加入每个网关的目录，写明桶数并使用新密钥。'
     - en: >-
-        For `buckets`, list the next version with the right count, then run `reconciler sale roll`. Correct the running version only if
-        it has no buyers yet: another count moves them to other buckets, where they can reserve again.
+        For `buckets`, list the next version with the right count, then run `reconciler sale roll`. Correct the running version only if it
+        has no buyers yet, because a different bucket count moves buyers to other buckets, where they can reserve again.
       zh: '`buckets`：在目录中加入下一个版本并写对桶数，再执行 `reconciler sale roll`。只有尚无用户购买时才可直接修正当前版本：桶数一变，用户会落到别的桶，可以再次预占。'
     - en: If the error says that the sale `must be listed`, Redis has no bucket count for it. Use a listed catalog, or roll the sale.
       zh: 错误中含有 `must be listed`：Redis 中没有该秒杀的桶数。请改用列表式目录，或切换到新版本。
@@ -815,7 +815,9 @@ SeckillGatewayDown:
     en: An instance of the gateway service is down
     zh: 网关服务的一个实例已宕机
   means:
-    en: Buyers who are routed to it get no reply. No unit is lost, and a daemon in act mode sends the messages that it left.
+    en: >-
+      Buyers who are routed to this instance get no reply. No unit is lost, and a daemon in act mode sends the messages that the instance
+      left unsent.
     zh: 被路由到该实例的用户得不到响应。库存不会丢，act 模式的守护进程会补发它遗留的消息。
   steps:
     - en: Check `systemctl status reconciler-gateway` and `journalctl -u reconciler-gateway -n 100`, or the pod's log.
@@ -886,7 +888,9 @@ SeckillGatewayRejectsCalls:
       zh: 401：把后端所用令牌的哈希加入 `gateway.token_sha256`，再执行 `systemctl reload reconciler-gateway` 或重启 Pod。
     - en: For other statuses, correct the backend's call. The `error` field of the reply names the cause.
       zh: 其他状态码：修正后端的调用，响应中的 `error` 字段说明了原因。
-    - en: If `seckill_gateway_http_unhandled_total` is rising, check its `reason` label. For `tls_handshake`, renew an expired certificate, and make the backend use https and trust it. The service's log has the error and the caller's address.
+    - en: >-
+        If `seckill_gateway_http_unhandled_total` is rising, check its `reason` label. For `tls_handshake`, renew an expired certificate,
+        and make the backend use https and trust the certificate. The service's log has the error and the caller's address.
       zh: '`seckill_gateway_http_unhandled_total` 在增长：查看它的 `reason` 标签。`tls_handshake`：更换已过期的证书，并确认后端使用 https 且信任该证书。服务日志中有错误和调用方地址。'
     - en: If that caller is a health check that breaks off the handshake, such as HAProxy's `ssl-hello-chk`, make it request `/readyz` at `gateway.metrics_listen`.
       zh: 如果调用方是中途断开握手的健康检查（如 HAProxy 的 `ssl-hello-chk`），请让它改为请求 `gateway.metrics_listen` 上的 `/readyz`。
@@ -926,7 +930,7 @@ SeckillGatewayDependencyDown:
     en: Without Redis, this instance's buyers get `SYSTEM_BUSY`. Without RocketMQ or PostgreSQL, they wait longer for their outcome. No unit is lost.
     zh: Redis 不可用时，该实例的用户收到 `SYSTEM_BUSY`；RocketMQ 或 PostgreSQL 不可用时，用户要等更久才能得到结果。库存不会丢。
   steps:
-    - en: If the daemon cannot reach it either, see `SeckillDependencyDown`.
+    - en: If the daemon cannot reach that service either, see `SeckillDependencyDown`.
       zh: 守护进程也连不上：参见 `SeckillDependencyDown`。
     - en: Otherwise search the service's log for `does not work`, which names the cause. Correct the address, login, permissions or topic, and restart the instance.
       zh: 否则在服务日志中搜索 `does not work`，其中有原因。修正地址、账号、权限或 Topic，然后重启该实例。
@@ -962,7 +966,9 @@ SeckillGatewaysDiffer:
   steps:
     - en: Compare the labels of `seckill_gateway_config_info` across the instances. If a rolling update is stuck, finish it or undo it.
       zh: 比较各实例 `seckill_gateway_config_info` 的标签。滚动更新卡住时，请完成或回滚。
-    - en: If `key` differs, give the odd instance the others' `gateway.key`, byte for byte, and restart it. A trailing line break makes another key.
+    - en: >-
+        If `key` differs, give the differing instance the others' `gateway.key`, byte for byte, and restart it. Even a trailing line break
+        makes the key different.
       zh: '`key` 不同：把该实例的 `gateway.key` 改成与其他实例逐字节一致，然后重启。末尾多一个换行就是另一个密钥。'
     - en: If `messages` differs, give it the daemon's `rocketmq` topic, tag, key, body, properties and routes, and restart it.
       zh: '`messages` 不同：把它的 `rocketmq` 配置（topic、tag、key、body、properties 和 routes）改成与守护进程一致，然后重启。'
@@ -975,7 +981,9 @@ SeckillGatewayReloadRefused:
     en: The gateway service has refused a reload
     zh: 网关服务拒绝了重新加载配置
   means:
-    en: It keeps selling with its previous settings. A new token does not work yet, a removed one still does, and the next restart will fail.
+    en: >-
+      The gateway keeps selling with its previous settings. A new token does not work yet, a removed token still works, and the next restart
+      will fail.
     zh: 服务继续按原配置售卖。新令牌尚未生效，已删除的令牌仍然可用，且下次重启会失败。
   steps:
     - en: Search the service's log for `reload refused`, and correct the setting that it names.
@@ -991,7 +999,7 @@ SeckillConsumerNotReady:
     en: A built-in consumer cannot place orders
     zh: 内置消费者无法下单
   means:
-    en: It cannot pull messages or reach PostgreSQL, or all its calls fail. The buyers in its queues wait.
+    en: The consumer cannot pull messages or reach PostgreSQL, or all its orders fail. The buyers in its queues wait.
     zh: 它无法拉取消息或连接 PostgreSQL，或者所有调用都失败。其队列中的用户在等待。
   steps:
     - en: Search that consumer's log for `consumer is not ready`, and follow the advice in that line.

@@ -1,4 +1,5 @@
 # Why a reservation waits or a task was opened. The steps of a cause lead those of a kind with by_cause.
+# A retired cause is only in what an earlier release has stored, so the runbooks leave it out.
 
 # Decisions
 hash_missing:
@@ -392,6 +393,7 @@ dispatch_behind:
     - en: Reduce the broker's load, and check its disk.
       zh: 降低 Broker 负载，并检查其磁盘。
 timer_wheel_retries:
+  retired: true
   en: an older daemon stopped deciding because of the broker setting `timerInterceptDelayLevel`, which has no effect
   zh: 旧版守护进程因 Broker 配置 `timerInterceptDelayLevel` 而停止判定，该配置实际不起作用
   steps:
@@ -802,21 +804,27 @@ redis_refused:
 
 # Only in tasks and findings from before 0.12.0
 above:
+  retired: true
   en: the counter is above the order count
   zh: 计数多于订单数
 sold_below_orders:
+  retired: true
   en: the shop's sold counter is below its active order count
   zh: 商城已售计数低于有效订单数
 paid_after_roll:
+  retired: true
   en: orders of an earlier version were paid after their units had moved to this one
   zh: 旧版本的订单在其库存转入本版本之后才支付
 shop_has_more:
+  retired: true
   en: the shop's total includes units that were never added to Redis
   zh: 商城总量中有一部分库存没有放入 Redis
 followed_units_free:
+  retired: true
   en: units that were withdrawn to match the shop's stock are available in the shop again
   zh: 为跟随商城而撤回的库存，在商城中又有剩余了
 offers_too_many:
+  retired: true
   en: returning these units would make Redis offer more than the shop has available
   zh: 退回这些库存后，Redis 的可售数量会多于商城剩余库存
 

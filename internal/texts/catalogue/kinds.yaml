@@ -82,7 +82,8 @@ dropped_messages:
     zh: 大量消息被消费后没有生成订单，需要重发
   means:
     en: >-
-      The consumer passed these messages without an order or a rejection. A resend has since saved some or all of their buyers. Either the consumer
+      The consumer group has moved past these messages without an order or a rejection. A resend has since saved some or all of their
+      buyers. Either the consumer
       drops some deliveries, for example by swallowing an error, or a broker crash made it skip them. Nothing is halted.
     zh: 消费者越过了这些消息，既没有生成订单，也没有拒单。重发已挽回其中部分或全部用户。原因可能是消费者丢弃了部分消息（例如吞掉了异常），也可能是 Broker 崩溃导致它跳过了这些消息。释放未熔断。
   steps:
@@ -93,7 +94,7 @@ dropped_messages:
         `reconciler task resolve {task} --reason "what you found"`.
       zh: 最后一批此类消息之后再过一个 `fencer.max_release.window`，任务会自动关闭。如需立即关闭，执行 `reconciler task resolve {task} --reason "排查结论"`。
   wait:
-    en: Nothing is oversold. But these buyers wait 30 seconds or more, and one whose resends are all dropped loses the purchase.
+    en: Nothing is oversold. But these buyers wait 30 seconds or more, and a buyer whose resends are all dropped loses the purchase.
     zh: 不会超卖。但这些用户要多等 30 秒以上；如果每次重发都被丢弃，用户会丢单。
 
 rejection_storm:
@@ -126,9 +127,10 @@ all_rejected:
     zh: 消费者拒绝了某个 SKU 或整个活动的所有用户
   means:
     en: >-
-      Since the last order of a SKU, or of the whole activity, the consumer has rejected at least 100 of its buyers over more than a minute. They have no
-      order for their SKU, and the stock view, if there is one, does not show it as sold out. The consumer may be taking an error, such as a duplicate key, for a reason
-      to reject. A wave of bots looks the same. Nothing is halted: their units go back on sale.
+      Since the last order of a SKU, or of the whole activity, the consumer has rejected at least 100 of its buyers over more than a minute.
+      These buyers have no order for their SKU, and the stock view, if there is one, does not show the SKU as sold out. The consumer may be
+      mistaking an error, such as a duplicate key, for a reason to reject the buyer. A wave of bots looks the same. Nothing is halted: their
+      units go back on sale.
     zh: 自某个 SKU 或整个活动的上一笔订单以来，消费者在超过一分钟的时间里拒绝了至少 100 名用户，而库存视图并未显示商城已售罄，这些用户也没有对应 SKU 的订单。消费者可能把主键冲突之类的异常当成了拒单理由。大批机器人刷单也会有同样的现象。释放未熔断，其库存会照常回补。
   steps:
     - en: 'See why it rejects these buyers: `reconciler report sale --activity {activity}`. If the consumer or its order function is faulty, fix it or roll it back.'
@@ -154,8 +156,8 @@ postgres_changed:
   means:
     en: >-
       The most recent fences may have been lost. Until the daemon restores them, a late message could create an order
-      for a unit that was already released, and PostgreSQL enforces no quota. After a standby's promotion beside a daemon
-      in `act` mode, new flash-sale orders therefore wait, for at most a minute.
+      for a unit that was already released, and PostgreSQL enforces no quota. If a standby was promoted while a daemon ran in `act` mode,
+      new flash-sale orders therefore wait, for at most a minute.
     zh: 最近写入的禁单标记可能已丢失。在守护进程补设完成之前，已释放的预占仍可能因迟到的消息而成单，PostgreSQL 也不再校验配额。因此，如果备库提升时守护进程正以 `act` 模式运行，新的秒杀订单会先等待，最多一分钟。
   steps:
     - en: >-
@@ -174,8 +176,8 @@ postgres_changed/claims_lost:
     zh: PostgreSQL 发生变更，核实禁单标记之前释放已熔断
   means:
     en: >-
-      The claims table was rewritten or lacks a fence, or this is another database. Maintenance such as `VACUUM FULL` or
-      an upgrade does this too, and loses nothing. The daemon fences all released reservations again to be sure.
+      The claims table was rewritten or lacks a fence, or this is another database. Maintenance such as `VACUUM FULL` or an upgrade also
+      rewrites the table, and loses nothing. The daemon fences all released reservations again to be sure.
       Until then, PostgreSQL enforces no quota.
     zh: 裁决表被重写或缺少禁单标记，或者数据库已更换。`VACUUM FULL`、升级等维护操作也会如此，且不会丢失数据。为保险起见，守护进程会为所有已释放的预占补设禁单标记；完成之前，PostgreSQL 不校验配额。
 
@@ -265,7 +267,7 @@ control_failed/no_orders_here:
         and `postgres.url` point to the same environment, and that the `seckill.order_evidence` view hides no orders.
       zh: 先确认当前数据库是生产库而非副本：`reconciler postgres show`。确认 `redis.addrs` 和 `postgres.url` 属于同一环境，且 `seckill.order_evidence` 视图没有漏掉订单。
     - en: >-
-        Only if it is, and those orders are permanently gone, override the check: `reconciler task resolve --kind
+        Only if this database is production, and those orders are permanently gone, override the check: `reconciler task resolve --kind
         control_failed --cause no_orders_here --activity {activity} --reason "what you found"`. Then repeat any approval that
         was refused. Otherwise, the task closes automatically once the check passes.
       zh: 仅当确认是生产库、且这些订单确已不存在时，才跳过此项校验：`reconciler task resolve --kind control_failed --cause no_orders_here --activity {activity} --reason "排查结论"`，然后重新执行被拒绝的审批。否则校验通过后任务自动关闭。
@@ -678,7 +680,8 @@ unregistered_scope/registration_lost:
     zh: PostgreSQL 丢失了整场秒杀
   means:
     en: >-
-      Redis assigns this sale to this database, which has no record of it. PostgreSQL was probably restored to before the
+      According to Redis, this sale belongs to this database, but the database has no record of the sale. PostgreSQL was probably restored
+      to before the
       sale was created. Its buyers may have paid for orders that no longer exist, and its released units are not fenced.
     zh: Redis 记录该秒杀归本库管理，本库却没有它的登记，很可能是 PostgreSQL 恢复到了秒杀创建之前。用户可能已为不存在的订单付款，已释放的预占也没有禁单标记。
   steps:
@@ -737,8 +740,9 @@ oversold:
         {version}`.
       zh: 用 `reconciler reconcile {version}` 核对结果，然后恢复售卖：`reconciler sale resume {version}`。
     - en: >-
-        If a later version is on sale and you have no stock view, it still offers the units of these orders. Unless you have further
-        goods, withdraw as many from it with `sale supply --withdraw`, and then accept this task as below.
+        If a later version is on sale and you have no stock view, that version still offers the units of these orders. Unless you have
+        further goods, withdraw the same number of units from that version with `sale supply --withdraw`, and then accept this task as
+        below.
       zh: 如果已有更新的版本在售，且没有库存视图，它仍在出售这些订单占用的库存。除非另有货源，请用 `sale supply --withdraw` 从该版本撤回相同数量，再按下一步接受此任务。
     - en: >-
         If the sale is closed and you are fulfilling the surplus orders from other stock: `reconciler task approve
@@ -828,7 +832,7 @@ sold_mismatch:
         archived or hidden from `seckill.order_evidence`.
       zh: 先查清哪边正确再动手。切勿为了对平而调低计数：订单可能已归档，或被 `seckill.order_evidence` 视图过滤掉了。
     - en: >-
-        If it is too low, raise the counter to the number of active orders, in a single transaction that locks its row.
+        If the counter is too low, raise it to the number of active orders, in a single transaction that locks its row.
       zh: 如果计数偏低，请在一个事务中锁住该行，把计数调高到有效订单数。
   wait:
     en: Safe if the counter is above the order count and does not exceed the total. Otherwise, pause the sale.
@@ -852,7 +856,9 @@ sold_mismatch/below:
     - en: 'Check the result: `reconciler reconcile {version} --checks sold_mismatch`.'
       zh: 复核结果：`reconciler reconcile {version} --checks sold_mismatch`。
   wait:
-    en: The quota still holds. But until you fix this, the daemon deducts the orders from `total`, so each shipment that lowers it can take a unit off sale.
+    en: >-
+      The quota still holds. But until you fix this, the daemon subtracts the active orders from `total`, so each shipment that lowers
+      `total` can take a unit off sale.
     zh: 配额仍然有效。但修正之前，守护进程会从 `total` 中减去订单数，因此每次发货调低总量都可能让一件库存停售。
 
 sold_mismatch/beyond_total:
@@ -893,11 +899,11 @@ offers_too_many:
         Otherwise, if the shop's stock is correct, withhold the missing units: `reconciler task approve {task} --reason
         "why"`. They go back on sale once your table has them free.
       zh: 如果发货会同时调低库存视图的 `total` 和 `sold`，请确认 `seckill.order_evidence` 把已发货订单标为有效，并让库存视图改为只提供 `free`，不要批准。否则，如果商城的数字是对的，请扣留缺少的库存：`reconciler task approve {task} --reason "理由"`。库存表重新有剩余后，它们会自动放出售卖。
-    - en: If it is wrong, correct the shop's stock table. The task then closes after the next reconciliation.
+    - en: If the shop's stock is wrong, correct the stock table. The task then closes after the next reconciliation.
       zh: 如果商城的数字有误，请修正库存表，任务会在下一次对账后自动结束。
     - en: >-
-        To have the daemon withhold any shortage from now on, set `stock.follow: down` and `reconcile.repair: auto`. It still asks for an
-        imported sale.
+        To have the daemon withhold any shortage from now on, set `stock.follow: down` and `reconcile.repair: auto`. For an imported sale,
+        the daemon still asks for an approval.
       zh: '如果希望今后由守护进程自动扣留任何缺口，请设置 `stock.follow: down` 和 `reconcile.repair: auto`。对于导入的秒杀，仍需批准。'
   wait:
     en: Do not wait while buyers are still arriving. Anyone who reserves a missing unit is rejected.
@@ -930,12 +936,11 @@ offers_too_few:
     zh: Redis 的可售数量曾少于商城库存
   means:
     en: >-
-      Only releases up to 0.11.0 open this task with a cause other than `earlier_round`. Withheld units now go back on sale without
-      an approval, and a missing stock row opens `offers_too_many`.
-    zh: 只有 0.11.0 及更早的发行版会以 `earlier_round` 以外的原因创建此任务。现在被扣留的库存无需批准即可重新放出售卖，缺少库存记录则会创建 `offers_too_many` 任务。
+      Your stock table has free units that Redis does not offer, so those units stay unsold.
+    zh: 库存表中有空闲库存，但 Redis 没有放出售卖，因此这些库存卖不出去。
   steps:
-    - en: Upgrade every daemon. The task then closes automatically.
-      zh: 升级所有守护进程，之后任务自动关闭。
+    - en: Run `reconciler status --all`, which shows how to put such units on sale. If it shows none, the task closes automatically.
+      zh: 执行 `reconciler status --all`，它会说明如何放出这些库存。如果没有列出这类库存，任务会自动关闭。
   wait:
     en: Waiting is safe.
     zh: 可以等。
@@ -946,7 +951,8 @@ offers_too_few/earlier_round:
     zh: 秒杀已售罄，但之前轮次中已取消订单的库存未在售
   means:
     en: >-
-      Earlier versions of the SKU have more cancelled orders than units were added since, and the stock row has room. No unit moves
+      Orders of earlier versions of the SKU were cancelled, and not all of their units were added to the current version. Your stock table
+      has those units free. No unit moves
       between versions automatically.
     zh: 该 SKU 之前版本的已取消订单多于此后追加的库存，而库存记录仍有余量。库存不会在版本之间自动转移。
   steps:
@@ -1092,7 +1098,7 @@ lost_reservation/other_redis:
   steps:
     - en: >-
         Compare `redis.addrs`, `redis.db` and `redis.key_prefix` with the settings of every gateway. Correct the side that is
-        wrong, and restart it. The task closes automatically once the newest order was reserved in the daemon's Redis.
+        wrong, and restart it. The task closes automatically once the daemon finds the reservation of the newest order in its own Redis.
       zh: 将 `redis.addrs`、`redis.db` 和 `redis.key_prefix` 与每个网关的配置逐一核对，改正有误的一方并重启。最新订单的预占出现在守护进程所用的 Redis 中后，任务会自动关闭。
     - en: >-
         If they match, find out why Redis keeps losing writes, or what else creates these orders. Then run `reconciler task
@@ -1268,7 +1274,7 @@ order_created_without_order:
       zh: 如果不补订单而直接履约，请保持库存占用：`reconciler task approve {task} --action accept --reason "理由"`。
   wait:
     en: >-
-      Decide soon if regular orders share the stock row, or it is running out. Redis keeps the unit reserved, but a failover
+      Decide soon if regular orders share the stock row, or the goods are running out. Redis keeps the unit reserved, but a failover
       or restore has also undone its deduction, so other orders can take the goods.
     zh: 如果库存行与普通订单共用或即将售完，请尽快处理。Redis 仍保留这件库存，但主从切换或恢复也撤销了它的扣减，其他订单可能占用这件货。
 
@@ -1547,13 +1553,14 @@ return_storm:
   means:
     en: >-
       More orders have been cancelled than `returns.max_return` allows. A view that reports paid orders as cancelled
-      causes the same symptom, and returning those units would risk overselling. A stock view that shows `free` cannot tell
-      the two apart while it has a surplus and regular orders take from it, so the default limit then also halts a real wave.
+      causes the same symptom, and returning those units would risk overselling. If your stock view shows `free` for a warehouse that has
+      spare goods and also serves regular orders, the daemon cannot tell the two cases apart. The default limit then also halts a wave of
+      real cancellations.
     zh: 取消的订单数超过了 `returns.max_return`。如果视图把已支付的订单显示为已取消，也会出现这种现象，此时这些库存会被再次售卖。只提供 `free` 的库存视图在库存多于秒杀所需、且普通订单也在扣减时无法区分这两种情况，此时即使订单确实被取消，默认上限同样会熔断。
   steps:
     - en: 'Verify in the shop that these orders are really cancelled. Their reservation ids are the sample in `reconciler task show {task}`.'
       zh: 到商城核实这些订单确已取消。`reconciler task show {task}` 的样本即为其 `reservation_id`。
-    - en: 'If they are, allow another batch of returns: `reconciler task resolve {task} --reason "what you found"`.'
+    - en: 'If they are really cancelled, allow another batch of returns: `reconciler task resolve {task} --reason "what you found"`.'
       zh: 核实无误后解除熔断、放行下一批：`reconciler task resolve {task} --reason "排查结论"`。
     - en: If this cancellation rate is normal for your shop, raise `returns.max_return.percent`.
       zh: 如果这样的取消比例属于常态，请调高 `returns.max_return.percent`。
@@ -1573,7 +1580,9 @@ return_storm/sold_above_orders:
   steps:
     - en: 'Verify in the shop that these orders are really cancelled. Their reservation ids are the sample in `reconciler task show {task}`.'
       zh: 到商城核实这些订单确已取消。`reconciler task show {task}` 的样本即为其 `reservation_id`。
-    - en: If they are not, correct `seckill.order_evidence`. If they are, restock those that were missed. Never lower the counter just to match.
+    - en: >-
+        If the orders are not really cancelled, correct `seckill.order_evidence`. If they are cancelled, restock the units that your shop
+        has missed. Never lower the counter just to match.
       zh: 如果并未取消，请修正 `seckill.order_evidence`。如果确已取消，请为遗漏的订单归还库存，切勿为了对平而调低计数。
     - en: 'Then allow returns again, up to `returns.max_return`: `reconciler task resolve {task} --reason "what you found"`.'
       zh: 然后解除熔断，退回数量以 `returns.max_return` 为限：`reconciler task resolve {task} --reason "排查结论"`。
@@ -1587,9 +1596,8 @@ returns_waiting:
     zh: 已取消订单的库存无法退回
   means:
     en: >-
-      Redis refuses to return them, because its data is corrupt. Only the affected reservations keep their units. A task with
-      another cause than `redis_refused` is from release 0.11.0 or earlier, and closes automatically.
-    zh: Redis 的数据已损坏，因此拒绝退回这些库存，只有受影响的预占会继续占用库存。原因不是 `redis_refused` 的任务来自 0.11.0 或更早的发行版，会自动关闭。
+      Redis refuses to return these units, because its data is corrupt. Only the affected reservations keep their units.
+    zh: Redis 的数据已损坏，因此拒绝退回这些库存，只有受影响的预占会继续占用库存。
   steps:
     - en: 'The task closes automatically once the units are returned. `reconciler task show {task}` lists their reservations.'
       zh: 库存退回后任务会自动结束。`reconciler task show {task}` 会列出相应的预占。
@@ -1642,7 +1650,9 @@ unreliable_view:
     en: Your views may not show what your shop means
     zh: 视图显示的内容可能与商城不符
   means:
-    en: The daemon cannot rely on your views, so it withholds, restores and resells no unit. Redis keeps its present offer. The task closes automatically once the cause is gone.
+    en: >-
+      The daemon cannot rely on your views, so it withholds, restores and resells no unit. Redis keeps offering the units that it has. The
+      task closes automatically once the cause is gone.
     zh: 守护进程无法信任你的视图，因此不会暂扣、恢复或重新售卖任何库存，Redis 的可售数量保持不变。原因消除后任务自动关闭。
   steps:
     - en: 'See what is wrong, and how to correct it: `reconciler doctor`.'
@@ -1663,7 +1673,7 @@ unreliable_view/stock_view_dropped:
   steps:
     - en: Add the view again with `adopt plan --stock` and `adopt apply`, and let your loader keep its table (`docs/operate/stock.md#reloading-your-stock-table`).
       zh: 用 `adopt plan --stock` 和 `adopt apply` 重新添加视图，并让导入程序保留原表（`docs/operate/stock.md#reloading-your-stock-table`）。
-    - en: 'Or give the view up, which puts all withheld units on sale: `SELECT seckill.accept_stock_view()`.'
+    - en: 'Or stop using a stock view, which puts all withheld units on sale: `SELECT seckill.accept_stock_view()`.'
       zh: 也可以放弃该视图，所有暂扣的库存将恢复售卖：`SELECT seckill.accept_stock_view()`。
 
 unreliable_view/stock_table_swapped:
@@ -1765,7 +1775,9 @@ gateway_unhealthy/instance_lost:
     en: The gateway that served buyers is gone
     zh: 服务用户的网关已失联
   means:
-    en: An instance that was serving buyers has not reported for over a minute. Others are running, but none has served a buyer since, so calls probably do not reach them.
+    en: >-
+      An instance that was serving buyers has not reported for over a minute. Other instances are running, but none has served a buyer
+      since, so calls probably do not reach them.
     zh: 此前服务用户的实例已超过一分钟没有上报。其他实例仍在运行，但之后都没有服务过用户，调用很可能没有到达它们。
   steps:
     - en: Start the missing gateway, or send your backend's calls to another instance.
@@ -1792,7 +1804,9 @@ gateway_unhealthy/message_settings_differ:
     en: A gateway sends other messages than the daemon would
     zh: 有网关发送的消息与守护进程不一致
   means:
-    en: For over ten minutes, an instance has had another topic, tag, route or message format than the daemon. The consumer may miss or reject the messages of one of them.
+    en: >-
+      For over ten minutes, an instance has had a different topic, tag, route or message format than the daemon. The consumer may miss or
+      reject the messages of either that instance or the daemon.
     zh: 十多分钟以来，有实例的 Topic、Tag、路由或消息格式与守护进程不同。其中一方的消息可能无法被消费者收到或处理。
   steps:
     - en: 'Give the gateways and the daemon the same `rocketmq` settings, and restart the side that was wrong. See which settings differ: `reconciler status`.'
@@ -1820,7 +1834,9 @@ gateway_unhealthy/postgres_login_fails:
     en: A gateway cannot use its PostgreSQL login
     zh: 有网关无法使用其 PostgreSQL 账号
   means:
-    en: That instance still sells. But its winners hear `QUEUED` until their order is marked in Redis, and a lookup that needs PostgreSQL gets `SYSTEM_BUSY`.
+    en: >-
+      That instance still sells. But its successful buyers get `QUEUED` until their order is marked in Redis, and a lookup that needs
+      PostgreSQL gets `SYSTEM_BUSY`.
     zh: 该实例仍可售卖。但在订单写回 Redis 之前，抢到的用户只会得到 `QUEUED`；需要读取 PostgreSQL 的查询会返回 `SYSTEM_BUSY`。
   steps:
     - en: 'Correct `gateway.postgres_url` and restart the instance, or grant the login its privileges. See the error: `reconciler status`.'

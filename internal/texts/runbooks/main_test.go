@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/seckill/reconciler/internal/texts"
@@ -40,5 +41,19 @@ func TestRunbooksAreUpToDate(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestARetiredCauseHasATextButNoRow(t *testing.T) {
+	pages, err := generate("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if strings.Contains(pages["causes.md"], "`paid_after_roll`") || !strings.Contains(pages["causes.md"], "`earlier_round`") {
+		t.Error("the page must list only the causes that this release reports")
+	}
+	if text := texts.Cause("paid_after_roll").In(texts.English); !strings.Contains(text, "earlier version") {
+		t.Errorf("a stored task with that cause is explained as %q", text)
 	}
 }

@@ -212,7 +212,7 @@ func (d *simulation) followTask(id string) (acted bool) {
 		if strings.Contains(text, "shows beside the figures") {
 			d.addLeftovers()
 		}
-		if strings.Contains(text, "withdraw as many from it") && d.has("view", "none") {
+		if strings.Contains(text, "withdraw the same number of units") && d.has("view", "none") {
 			d.withdrawForLatePayments()
 		}
 		if strings.Contains(text, "raise the counter to the number of active orders") && len(d.faults) == 0 {
