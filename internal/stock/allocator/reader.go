@@ -111,12 +111,17 @@ func hasUnreachableWithdrawal(books transfer.Books) bool {
 }
 
 // withSurplus returns the buckets whose initial stock somebody has raised. The count does not see that.
+// A closed bucket is left out: nobody can buy its units, and it cannot be recounted, so it would stop the open ones for good.
 func withSurplus(books transfer.Books) (buckets []int64) {
 	if books.Check() != nil || books.Difference() <= 0 {
 		return nil
 	}
-	for id, b := range books.Buckets {
-		if b.Initial > books.Expected(id) && b.Initial == b.Available+b.Reserved { // otherwise Redis refuses by itself
+	for _, registered := range books.Version.Buckets {
+		id := registered.ID
+		b := books.Buckets[id]
+
+		addsUp := b.Initial == b.Available+b.Reserved // Otherwise Redis refuses by itself.
+		if registered.State != reservation.ScopeClosed && b.Initial > books.Expected(id) && addsUp {
 			buckets = append(buckets, id)
 		}
 	}
