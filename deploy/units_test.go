@@ -127,7 +127,7 @@ func TestTheGatewayHasTheDaemonsSandboxAndNoneOfItsSecrets(t *testing.T) {
 	c := loadSandboxed(t, "gateway")
 	lines := unit(t, "reconciler-gateway.service")["[Service]"]
 
-	if got := []string{c.Gateway.Key, c.Gateway.NewKeys, c.Gateway.PostgresURL, c.Redis.Password, c.Redis.Sentinel.Password, c.RocketMQ.SecretKey}; slices.Contains(got, "") {
+	if got := []string{c.Gateway.Key, c.Gateway.NewKeys, c.Gateway.PostgresURL, c.UserIDs.UserHashKey, c.Redis.Password, c.Redis.Sentinel.Password, c.RocketMQ.SecretKey}; slices.Contains(got, "") {
 		t.Errorf("a secret is missing: %q", got)
 	}
 	if files, _ := strconv.Atoi(value(t, lines, "LimitNOFILE")); files <= c.Gateway.MaxConnections {

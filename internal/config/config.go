@@ -179,8 +179,8 @@ type Redis struct {
 	// Recovery and scheduled reconciliations use less while commands queue up in the server.
 	// There is no limit on an idle server, or at 100.
 	BusyPercent int `yaml:"busy_percent"`
-	// A change to a sale waits until each master's connected replicas have it (WAIT), and
-	// at least this many. If fewer do, it prints a warning.
+	// Minimum number of replicas that must confirm a change to a sale (WAIT). The command
+	// always waits for all connected replicas, and prints a warning if too few confirm.
 	WaitReplicas int `yaml:"wait_replicas"`
 	// Also wait until the change is on disk (WAITAOF; Redis 7.2 or later with
 	// appendonly).
@@ -364,8 +364,9 @@ type Fencer struct {
 	// How to handle a reservation whose message is proven absent. resend: resend up to
 	// max_resends times, then release. release: release immediately.
 	LostMessage string `yaml:"lost_message" oneof:"resend release" reload:"yes"`
-	// Maximum resends of a lost message at the expiry, before its reservation is released. Before
-	// the expiry, it gets as many early resends, and a message consumed without an answer as many again.
+	// Maximum resends of a lost message at the expiry, before its reservation is released. The
+	// same number separately limits the early resends of a lost message, and the early resends
+	// of a message that was consumed without an answer.
 	MaxResends int64 `yaml:"max_resends" reload:"yes"`
 	// How to handle a reservation whose message is in the dead-letter topic. hold: open a
 	// task, and release after dead_letter_after. release: release immediately.
@@ -384,15 +385,17 @@ type Fencer struct {
 	BackoffMax time.Duration `yaml:"backoff_max" reload:"yes"`
 	// Circuit breaker for releases that the daemon infers. If they exceed this limit, or
 	// silent reservations would exceed it on expiry, the bucket's releases halt and a
-	// release_storm task opens. Their share is also limited per activity and consumer group.
+	// release_storm task opens. The share of silent reservations is also limited per activity
+	// and consumer group.
 	MaxRelease MaxRelease `yaml:"max_release"`
 }
 
 // MaxRelease bounds the releases of one scope in a window.
 type MaxRelease struct {
-	// Percentage of the bucket's reserved and resold units, including those released in the window.
-	// Of recent buyers, min plus this share plus as much again (at most 5 points) may be silent,
-	// but no majority unless it is above 50.
+	// Releases allowed per window, as a percentage of the bucket's reserved and resold units,
+	// including those released in the window. At 5, a bucket with 600 such units allows 30
+	// releases. It also sets how many recent buyers may be silent: 80 of 600 by default. See
+	// docs/reference/safeguards.md.
 	Percent float64 `yaml:"percent" reload:"yes"`
 	// Number of releases always allowed, however few units are reserved.
 	Min int64 `yaml:"min" reload:"yes"`
@@ -482,11 +485,13 @@ type Rebalance struct {
 
 // Reconcile is how both sides are compared.
 type Reconcile struct {
-	// Delay between rounds. A finding counts only if it is unchanged in a later round.
+	// Delay before a difference is read again. It counts as a finding only if it is unchanged
+	// then.
 	Settle time.Duration `yaml:"settle"`
 	// Reservations per page. Each page takes one round trip to Redis and one to PostgreSQL.
 	Batch int `yaml:"batch"`
-	// Maximum reservations read individually per second; 0: no limit. A rebuild ignores a rate of 20000 or more while no other bucket is on sale.
+	// Maximum reservations read individually per second; 0: no limit. While no other bucket is
+	// on sale, a rebuild runs without this limit, unless you have set it below 20000.
 	Rate int `yaml:"rate"`
 	// Schedule for quick reconciliation, which compares the counters of all buckets and the
 	// reservations of those with drift. Use six cron fields (seconds first), or @every and a
@@ -504,8 +509,8 @@ type Reconcile struct {
 	// How to handle findings that are provably safe to repair. auto: repair them in act mode.
 	// off: only report them.
 	Repair string `yaml:"repair" oneof:"off auto"`
-	// Maximum repairs per pass. The rest wait for the next pass. A limit of 1000 or more does
-	// not apply to restoring what Redis has lost. A lower one limits all repairs.
+	// Maximum repairs per pass. The rest wait for the next pass. Restoring what Redis has lost
+	// is exempt from this limit, unless you set it below 1000.
 	MaxRepairs int `yaml:"max_repairs"`
 	// How long reports are kept in PostgreSQL and report_dir. After this, the daemon deletes
 	// its own consistent quick reports, and a purge deletes the others. The newest finished
@@ -537,8 +542,8 @@ type Purge struct {
 	// automatically deletes that sale's older samples, except the newest for each version.
 	SamplesAfter time.Duration `yaml:"samples_after"`
 	// How long the list of buyers who got no order is kept after the sale's retention ends.
-	// The list contains user ids, as do the claims of refusals, which lose them at the same time.
-	// 0: forever. The sale report's totals are always kept.
+	// The list contains user ids. The user ids in the claims of rejected buyers are erased at
+	// the same time. 0: forever. The sale report's totals are always kept.
 	BuyersAfter time.Duration `yaml:"buyers_after"`
 	// Rows scanned or deleted per statement.
 	Batch int `yaml:"batch"`
@@ -698,7 +703,8 @@ type Log struct {
 // UserIDs is how user ids are shown.
 type UserIDs struct {
 	// Key for hashing user ids in logs, command output and the console. If empty, a key is
-	// generated once and stored in seckill.user_hash_key.
+	// generated once and stored in seckill.user_hash_key. The gateway service cannot read that
+	// key, so it derives its own from gateway.key.
 	UserHashKey string `yaml:"user_hash_key" secret:"text"`
 }
 

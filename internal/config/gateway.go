@@ -35,11 +35,12 @@ type Gateway struct {
 	// Secret key from which reservation ids are derived. Required. All gateways need the same
 	// one. To change it, use new_keys. Keys are used byte for byte: only a file's byte order
 	// mark and final line breaks, and the whitespace around a line of new_keys, are removed.
-	// So a variable that ends in a line break is another key. The service warns of such
-	// mistakes at its start. Correct them on all instances, between sales.
+	// So an environment variable that ends in a line break gives a different key. The service
+	// warns of such mistakes at its start. Correct them on all instances, between sales.
 	Key string `yaml:"key" secret:"text"`
-	// Keys that replace it for one activity from a version on, one ACTIVITY:VERSION:KEY per
-	// line. Deploy a new key to all gateways before you roll to that version.
+	// Keys that replace gateway.key for one activity from a version on, one
+	// ACTIVITY:VERSION:KEY per line. Deploy a new key to all gateways before you roll to that
+	// version.
 	NewKeys string `yaml:"new_keys" secret:"text"`
 	// Connection string of a login that reads the orders on PostgreSQL's primary. Required. The
 	// service also starts and sells while PostgreSQL is down.
@@ -53,11 +54,13 @@ type Gateway struct {
 	// Timeout for one attempt to reserve; 0s for 250ms. Raise it if a round trip to Redis takes
 	// more than half of that, or if Redis's host is short of CPU.
 	RedisTimeout time.Duration `yaml:"redis_timeout"`
-	// Maximum open connections to the API. A further one replaces an idle one, or is closed.
-	// The service lowers this if it may not open enough files, and logs how many it needs.
+	// Maximum open connections to the API. At the limit, a new connection replaces an idle
+	// connection, or is closed. If the process may not open enough files, the service lowers
+	// this limit, and logs how many files it needs.
 	MaxConnections int `yaml:"max_connections"`
-	// Maximum concurrent requests to RocketMQ. One can carry up to 32 messages, except through
-	// a proxy or above 4 KiB. rocketmq.send_rate and rocketmq.send_concurrency do not apply.
+	// Maximum concurrent requests to RocketMQ. One request can carry up to 32 messages.
+	// Messages above 4 KiB, and all messages through a proxy, are sent singly.
+	// rocketmq.send_rate and rocketmq.send_concurrency do not apply.
 	SendConcurrency int `yaml:"send_concurrency"`
 	// Messages that may wait for a send. While the queue is full and the broker is healthy,
 	// purchases wait before they reserve, for at most half of queue_wait.

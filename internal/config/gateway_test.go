@@ -16,7 +16,7 @@ const gatewayFile = "../../gateway.yaml"
 // sharedWithGateway are the daemon's settings that gateway.yaml lists too.
 var sharedWithGateway = strings.Fields(`redis.addrs redis.mode redis.db redis.key_prefix redis.username redis.password redis.sentinel redis.tls
 	rocketmq.name_servers rocketmq.topic rocketmq.tag rocketmq.key rocketmq.body rocketmq.properties rocketmq.routes rocketmq.producer_group
-	rocketmq.namespace rocketmq.access_key rocketmq.secret_key rocketmq.tls rocketmq.send_timeout scanner.send_grace log`)
+	rocketmq.namespace rocketmq.access_key rocketmq.secret_key rocketmq.tls rocketmq.send_timeout scanner.send_grace log observe`)
 
 // among selects the listed settings, with the sections around them and the settings within them.
 func among(settings []string) func(path string) bool {

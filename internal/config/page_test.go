@@ -26,10 +26,10 @@ A setting has three spellings. Flags override environment variables, which overr
 | in the environment | 'RECONCILER_SCANNER_SEND_GRACE=5s' |
 
 - A duration needs a unit, as in '300ms', '3s', '10m' or '24h'. A list in a variable is separated by commas.
-- The daemon takes over a **reloadable** setting on SIGHUP ('systemctl reload reconciler'). Every other setting needs a restart.
+- The daemon applies a changed **reloadable** setting on SIGHUP ('systemctl reload reconciler'). Every other setting needs a restart.
 - 'reconciler config check' validates the settings, and 'reconciler config show' prints the effective values. [A JSON Schema](../config.schema.json) describes the file for editors.
 - Only the gateway service reads the section 'gateway', and only the built-in consumer reads 'consumer'. Keep those sections out of the file of the daemon, which must not have their secrets.
-  [gateway.yaml](../../gateway.yaml) and [consumer.yaml](../../consumer.yaml) list all that these two programs read.
+  [gateway.yaml](../../gateway.yaml) and [consumer.yaml](../../consumer.yaml) list every setting that these two programs read.
 
 ## General
 
