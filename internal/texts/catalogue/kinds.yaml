@@ -939,8 +939,8 @@ offers_too_few:
       Your stock table has free units that Redis does not offer, so those units stay unsold.
     zh: 库存表中有空闲库存，但 Redis 没有放出售卖，因此这些库存卖不出去。
   steps:
-    - en: Run `reconciler status --all`, which shows how to put such units on sale. If it shows none, the task closes automatically.
-      zh: 执行 `reconciler status --all`，它会说明如何放出这些库存。如果没有列出这类库存，任务会自动关闭。
+    - en: Keep the daemon running. It closes this task automatically unless units of an earlier round are still off sale.
+      zh: 请保持守护进程运行。除非较早轮次的库存仍未放出售卖，否则它会自动关闭此任务。
   wait:
     en: Waiting is safe.
     zh: 可以等。
