@@ -34,9 +34,6 @@ const maxBuckets = 4096
 
 func (s Sale) validate() error {
 	err := s.scope(0).Validate()
-	if err == nil { // reserve.lua takes no dots
-		err = errors.Join(reservation.ValidateID(s.ActivityID), reservation.ValidateID(s.SKUID))
-	}
 	switch {
 	case err != nil:
 		return err

@@ -88,7 +88,7 @@ func TestRedisCatalogRefusesBadActivities(t *testing.T) {
 		"bad id":        {{ID: "a b", Key: key}},
 		"no key":        {{ID: "a"}},
 		"empty new key": {{ID: "a", Key: key, NewKeys: map[int64][]byte{2: nil}}},
-		"bad SKU":       {{ID: "a", Key: key, SKUs: []string{"a.b"}}},
+		"bad SKU":       {{ID: "a", Key: key, SKUs: []string{".."}}},
 		"twice":         {{ID: "a", Key: key}, {ID: "a", Key: key}},
 	} {
 		if _, err := NewRedisCatalog(nil, activities...); err == nil {

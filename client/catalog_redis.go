@@ -50,7 +50,7 @@ func (a Activity) sale(skuID string, version, buckets int64) Sale {
 var errNoKey = errors.New("the key is empty: reservation ids could be guessed")
 
 func (a Activity) validate() error {
-	errs := []error{reservation.ValidateID(a.ID)}
+	errs := []error{reservation.ValidateSaleID(a.ID)}
 	if len(a.Key) == 0 {
 		errs = append(errs, errNoKey)
 	}
@@ -60,7 +60,7 @@ func (a Activity) validate() error {
 		}
 	}
 	for _, sku := range a.SKUs {
-		errs = append(errs, reservation.ValidateID(sku))
+		errs = append(errs, reservation.ValidateSaleID(sku))
 	}
 	return errors.Join(errs...)
 }
@@ -217,7 +217,7 @@ func (c *RedisCatalog) activity(id string) (_ Activity, sold bool) {
 	if a, named := c.activities[id]; named {
 		return a, true
 	}
-	return Activity{ID: id, Key: c.keyOfAll}, c.keyOfAll != nil && reservation.ValidateID(id) == nil
+	return Activity{ID: id, Key: c.keyOfAll}, c.keyOfAll != nil && reservation.ValidateSaleID(id) == nil
 }
 
 // Sale implements [ScopeSource]. For a SKU that is new or has been idle, it waits up to two seconds for one read that
@@ -317,7 +317,7 @@ func (c *RedisCatalog) cached(key skuKey) skuEntry {
 // refusal says why a SKU without an entry is not read, or is [errNotReadYet]. The caller holds the lock.
 func (c *RedisCatalog) refusal(key skuKey) error {
 	switch a, sold := c.activity(key.activityID); {
-	case !sold, len(a.SKUs) > 0, reservation.ValidateID(key.skuID) != nil:
+	case !sold, len(a.SKUs) > 0, reservation.ValidateSaleID(key.skuID) != nil:
 		return ErrNotOnSale
 	case c.unproven >= maxUnproven, c.probes.spent():
 		return errTooManyUnknown

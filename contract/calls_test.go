@@ -139,6 +139,10 @@ func recordSale(t *testing.T) []any {
 	r.reserve("another version", "erin", "q-9", during)
 	r.reserve("a user id with all its punctuation passes the check of arguments", "id:/a.b+c@d=", "q-11", during)
 	r.reserve("a request id may not have that punctuation", "erin", "q.12", during)
+
+	r.scope.SKUID = "SW10002.1"
+	r.reserve("a SKU with a dot passes the check of arguments; this one has no sale", "erin", "q-13", during)
+
 	return r.calls
 }
 

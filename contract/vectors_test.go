@@ -38,6 +38,7 @@ func TestVectorsAreWhatTheCodeDoes(t *testing.T) {
 		}},
 		{"identifiers", identifiers()},
 		{"user_ids", userIDs()},
+		{"sale_ids", saleIDs()},
 		{"reservations", reservations()},
 		{"secrets", secrets()},
 		{"shards", shards()},
@@ -106,6 +107,27 @@ func userIDs() (rows []any) {
 			row = object{
 				"id": id, "valid": true, "secret": secret, "activity_id": activity, "sku_id": sku, "request_id": "q-1",
 				"reservation_id": idOf(id, "q-1"), "buckets": 1000, "bucket_id": reservation.BucketOf(activity, sku, id, 1000),
+			}
+		}
+
+		rows = append(rows, row)
+	}
+
+	return rows
+}
+
+// saleIDs are those of activities and SKUs. A valid one comes with the values that are derived from it as both.
+func saleIDs() (rows []any) {
+	for _, id := range []string{
+		"a", "007", "Az09_-", "SW10002.1", "10002.1", "10002.10", "10002-1", "11.11", ".5", "a.", "a..b", longestID[1:] + ".",
+		longestID + ".", "", ".", "..", "a b", "a.b\n", "a\x00b", "a|b", "{a}", "a:b", "a@b", "a/b", "a。b",
+	} {
+		row := object{"id": id, "valid": false}
+		if reservation.ValidateSaleID(id) == nil {
+			row = object{
+				"id": id, "valid": true, "secret": secret, "activity_id": id, "sku_id": id, "user_id": "alice", "request_id": "q-1",
+				"reservation_id": reservation.NewID([]byte(secret), id, id, "alice", "q-1"),
+				"buckets":        1000, "bucket_id": reservation.BucketOf(id, id, "alice", 1000),
 			}
 		}
 

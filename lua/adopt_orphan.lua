@@ -23,7 +23,7 @@ local function num(s)
 end
 local function text(n) return string.format('%.0f', n) end
 local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
-local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') end
+local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') and s:find('[^.]') end
 local function buyer_id(s) return s ~= '' and #s <= 128 and not s:find('[{}|]') end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 local function mistyped(types)

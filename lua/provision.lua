@@ -20,7 +20,7 @@ local function num(s)
   return n and n < 2^53 and n
 end
 local function text(n) return string.format('%.0f', n) end
-local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') end
+local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') and s:find('[^.]') end
 local function decimal(s) return s == '0' or s:find('^[1-9]%d*$') and (#s < 16 or s + 0 < 2^53) end
 local function wrong(what) return redis.error_reply('WRONGDATA ' .. what) end
 local function millis(time)

@@ -109,7 +109,7 @@ func (w *world) faults(script hotScript) (faults []change) {
 	}
 	for i := range len(script.argv) + 1 { // the last one is an argument too many
 		for _, value := range odd {
-			if script.name == "reserve" && i == userArgument && isWiderUserID(value) {
+			if script.name == "reserve" && isWiderID(i, value) {
 				continue
 			}
 			faults = append(faults, change{argument: i, value: value})
@@ -118,12 +118,12 @@ func (w *world) faults(script hotScript) (faults []change) {
 	return faults
 }
 
-// userArgument is the index of user_id in the ARGV of reserve.lua.
-const userArgument = 4
+// isWiderID reports whether only the released reserve.lua refuses the value at that index of ARGV.
+// TestReserveTakesTheUserIDsThatGoTakes and TestReserveTakesTheSaleIDsThatGoTakes cover those.
+func isWiderID(argument int, id string) bool {
+	validate := map[int]func(string) error{2: reservation.ValidateSaleID, 3: reservation.ValidateSaleID, 4: reservation.ValidateUserID}[argument]
 
-// isWiderUserID reports whether only the released script refuses the id. TestReserveTakesTheUserIDsThatGoTakes covers those.
-func isWiderUserID(id string) bool {
-	return reservation.ValidateID(id) != nil && reservation.ValidateUserID(id) == nil
+	return validate != nil && validate(id) == nil && reservation.ValidateID(id) != nil
 }
 
 func compareWithReleased(w *world, mixtures int) {

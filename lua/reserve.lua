@@ -37,6 +37,7 @@ end
 local function exact(n) return n % 1e6 ~= 0 and n or ('%.0f'):format(n) end
 local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
 local function user_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_@.+:/=-]+$') end
+local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') and s:find('[^.]') end
 local function decimal(s) return s == '0' or s:find('^[1-9]%d*$') and (#s < 16 or s + 0 < 2^53) end
 local function millis(time)
   local ms = time[2] / 1000
@@ -62,7 +63,7 @@ if #KEYS ~= 8 or #ARGV ~= (times == 'times' and 12 or 11) then
   if not valid then return {20, '', -1, 'BAD_ARGUMENT', 0} end
 end
 ttl, now = num(ttl), num(now)
-if not (id(request) and id(rid) and id(activity) and id(sku) and user_id(user)
+if not (id(request) and id(rid) and sale_id(activity) and sale_id(sku) and user_id(user)
     and (message == 'reserve-order:' .. rid .. ':v1' and #message <= 128 or id(message:gsub(':', '-')))
     and decimal(version) and decimal(bucket) and num(schema) and ttl and ttl > 0 and now) then
   return {20, '', -1, 'BAD_ARGUMENT', 0}

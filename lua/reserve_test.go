@@ -1,10 +1,13 @@
 package lua_test
 
 import (
+	"os"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/redis/go-redis/v9"
 
 	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reservation"
@@ -367,6 +370,39 @@ func TestReserveTakesTheUserIDsThatGoTakes(t *testing.T) {
 
 			if accepted := w.reserve(args).Code == lua.ReserveAccepted; accepted != (reservation.ValidateUserID(id) == nil) {
 				w.Errorf("user id %q: accepted is %t", id, accepted)
+			}
+		}
+	})
+}
+
+func TestReserveTakesTheSaleIDsThatGoTakes(t *testing.T) {
+	ids := []string{"", ".", "..", ".5", "SW10002.1", strings.Repeat("a.", 64), strings.Repeat("a.", 64) + "a"}
+	for c := range 256 {
+		ids = append(ids, "1"+string([]byte{byte(c)}))
+	}
+
+	source, err := os.ReadFile("reserve.lua")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	onEach(t, func(w *world) {
+		w.sale(int64(len(ids)), 0)
+		script := redis.NewScript(string(source))
+
+		for i, id := range ids {
+			buyer := "u" + itoa(int64(i))
+			w.setHash(reservation.DefaultKeyspace.Meta(w.scope), with(w.meta(), "activity_id", id, "sku_id", id))
+
+			keys := slices.Clone(w.keys[:8])
+			keys[3] += buyer
+			keys[4] += buyer
+
+			reply, err := script.Run(w.ctx(), w.client, keys, buyer, buyer, id, id, buyer, w.scope.Version, 60_000, 1, w.scope.Bucket, buyer, 0).Slice()
+			w.must(err)
+
+			if want := map[bool]string{true: "QUEUED", false: "BAD_ARGUMENT"}[reservation.ValidateSaleID(id) == nil]; reply[3] != want {
+				w.Errorf("id %q: %v, want %s", id, reply, want)
 			}
 		}
 	})

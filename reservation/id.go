@@ -33,7 +33,7 @@ func isID(text string) bool {
 // ErrInvalidID means that a string is not an identifier of the contract.
 var ErrInvalidID = errors.New("identifiers are 1 to 128 of A-Z a-z 0-9 _ -")
 
-// ValidateID checks a reservation id, or any id but the user's that is given to this project's reserve.lua.
+// ValidateID checks a reservation id, or a request id that is given to this project's reserve.lua.
 func ValidateID(id string) error {
 	if !isID(id) {
 		return fmt.Errorf("%.140q: %w", id, ErrInvalidID)
@@ -71,7 +71,7 @@ func ValidateUserID(id string) error {
 	return nil
 }
 
-// ValidateSaleID checks an activity or SKU id as a shop's own scripts may use it: like [ValidateID], and with dots.
+// ValidateSaleID checks an activity or SKU id: like [ValidateID], and with dots, as in SW10002.1.
 // Dots alone are refused, because they could not be part of a URL's path.
 func ValidateSaleID(id string) error {
 	if !isID(strings.ReplaceAll(id, ".", "-")) || strings.Trim(id, ".") == "" {

@@ -67,3 +67,24 @@ func TestValidateUserID(t *testing.T) {
 		}
 	}
 }
+
+// The ids are made of so few characters that many tuples have the same concatenation, with or without their dots.
+func TestDifferentRequestsHaveDifferentIDs(t *testing.T) {
+	t.Parallel()
+
+	parts := []string{"1", "11", "1.", ".1", "1.1", "1-1", "1_1", "1..1", "1.1.1"}
+	requestOf := map[string][3]string{}
+
+	for _, activity := range parts {
+		for _, sku := range parts {
+			for _, user := range parts {
+				id := reservation.NewID([]byte("secret"), activity, sku, user, "q")
+				if other, taken := requestOf[id]; taken {
+					t.Fatalf("%q and %q have the id %s", other, []string{activity, sku, user}, id)
+				}
+
+				requestOf[id] = [3]string{activity, sku, user}
+			}
+		}
+	}
+}

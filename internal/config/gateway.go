@@ -90,7 +90,7 @@ func (g Gateway) KeyChanges() (map[string]map[int64][]byte, error) {
 		number, key, _ := strings.Cut(rest, ":")
 		version, err := reservation.ParseNumber(number)
 		switch {
-		case err != nil || key == "" || reservation.ValidateID(activity) != nil:
+		case err != nil || key == "" || reservation.ValidateSaleID(activity) != nil:
 			return nil, fmt.Errorf("line %d: want ACTIVITY:VERSION:KEY, such as 10001:8:the-new-key", i+1)
 		case changes[activity][version] != nil:
 			return nil, fmt.Errorf("line %d: an earlier line has a key for the same activity and version: remove one", i+1)

@@ -111,7 +111,7 @@ func (k *checker) message(r RocketMQ) {
 			k.failf(path, "names no activities")
 		}
 		for _, id := range route.Activities {
-			if err := reservation.ValidateID(strings.ReplaceAll(id, ".", "-")); err != nil {
+			if err := reservation.ValidateSaleID(id); err != nil {
 				k.failf(path, "%.140q is not the id of an activity", id)
 			} else if named[id] {
 				k.failf(path, "activity %s is named twice: keep it in one route", id)

@@ -43,7 +43,7 @@ func newReporter(s *Service, c config.Config, version string) *reporter {
 		service: s, keyspace: keyspace, writer: redisstore.NewReportWriter(keyspace),
 		report: gatewayreport.Report{
 			Name: cmp.Or(host, "gateway") + ":" + port, Version: version, StartedAt: time.Now(),
-			Keys: s.keys, Messages: gatewayreport.MessagesOf(c.RocketMQ),
+			Keys: s.keys, Messages: gatewayreport.MessagesOf(c.RocketMQ), DottedIDs: true,
 		},
 	}
 }

@@ -130,13 +130,14 @@ func parseID(field string, value gjson.Result) (string, error) {
 		return "", errors.New("want a string or an integer")
 	}
 
-	if field == "user_id" {
+	switch field {
+	case "user_id":
 		return id, reservation.ValidateUserID(id)
+	case "activity_id", "sku_id":
+		return id, errors.Unwrap(reservation.ValidateSaleID(id)) // the rule, without the id
+	default:
+		return id, errors.Unwrap(reservation.ValidateID(id))
 	}
-	if reservation.ValidateID(id) != nil { // its error would show the id
-		return "", reservation.ErrInvalidID
-	}
-	return id, nil
 }
 
 // parseExtra leaves the names and sizes to package client, which first looks up a retry that breaks those rules.

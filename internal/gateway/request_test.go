@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -122,4 +123,25 @@ func FuzzParseRequest(f *testing.F) {
 			t.Errorf("the extra fields are %s, want %q", got.Extra, extra)
 		}
 	})
+}
+
+func TestOnlyActivityAndSKUIDsHaveDots(t *testing.T) {
+	t.Parallel()
+
+	for value, valid := range map[string]bool{`"SW10002.1"`: true, `"10002.10"`: true, `".5"`: true, `10002.10`: false, `10002.0`: false, `".."`: false, `true`: false} {
+		for _, ids := range []string{`"activity_id":1,"sku_id":` + value, `"sku_id":2,"activity_id":` + value} {
+			body := []byte(`{` + ids + `,"user_id":"alice","request_id":"r1"}`)
+			request, purchaseErr := parseRequest(body)
+			_, lookupErr := parseQuery(body)
+
+			kept := slices.Contains([]string{request.ActivityID, request.SKUID}, strings.Trim(value, `"`))
+			if (purchaseErr == nil) != valid || (lookupErr == nil) != valid || kept != valid {
+				t.Errorf("%s: %+v, %v, %v", body, request, purchaseErr, lookupErr)
+			}
+		}
+
+		if _, err := parsePageQuery([]byte(`{"activity_id":` + value + `,"sku_ids":[` + value + `]}`)); (err == nil) != valid {
+			t.Errorf("a product page of %s: %v", value, err)
+		}
+	}
 }

@@ -219,3 +219,14 @@ func (f Fleet) Reporting() (n int) {
 
 	return n
 }
+
+// RejectingDots names the running instances that cannot sell an activity or SKU whose id has a dot.
+func (f Fleet) RejectingDots() (names []string) {
+	for _, instance := range f.Instances {
+		if instance.State == Reporting && !instance.DottedIDs {
+			names = append(names, instance.Name)
+		}
+	}
+
+	return names
+}

@@ -27,6 +27,8 @@ type Report struct {
 	StartedAt time.Time `json:"started_at"`
 	Stopped   bool      `json:"stopped,omitempty"` // it has shut down in order
 
+	DottedIDs bool `json:"dotted_ids,omitempty"` // it accepts dots in activity and SKU ids, as releases before 0.13.0 do not
+
 	Keys     Keys     `json:"keys"`
 	Messages Messages `json:"messages"`
 

@@ -29,8 +29,8 @@ local function id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_-]+$') end
 -- Whether s is a user id that reserve takes.
 local function user_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_@.+:/=-]+$') end
 
--- Whether s is an activity or SKU id as a shop's own scripts may use it.
-local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') end
+-- Whether s is an activity or SKU id, which may have dots, but not only dots.
+local function sale_id(s) return #s <= 128 and s:find('^[a-z0-9A-Z_.-]+$') and s:find('[^.]') end
 
 -- Whether s is a user or request id as a shop's own scripts may use it.
 local function buyer_id(s) return s ~= '' and #s <= 128 and not s:find('[{}|]') end

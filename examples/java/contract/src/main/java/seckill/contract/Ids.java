@@ -11,12 +11,18 @@ import org.apache.commons.codec.digest.HmacUtils;
 /** The contract's formulas. A repeated request gets the same ids, which makes it safe to ask again. */
 public final class Ids {
     private static final Pattern VALID = Pattern.compile("[A-Za-z0-9_-]{1,128}");
+    private static final Pattern VALID_SALE = Pattern.compile("(?!\\.+$)[A-Za-z0-9_.-]{1,128}");
     private static final Pattern VALID_USER = Pattern.compile("[A-Za-z0-9_@.+:/=-]{1,128}");
 
     private Ids() {}
 
     public static boolean isValid(String id) {
         return id != null && VALID.matcher(id).matches();
+    }
+
+    /** An activity or SKU id may also have dots, as in {@code SW10002.1}, but not only dots. */
+    public static boolean isValidActivityOrSku(String id) {
+        return id != null && VALID_SALE.matcher(id).matches();
     }
 
     /** A user id may also have {@code @ . + : / =}, as in an e-mail address or a phone number. */

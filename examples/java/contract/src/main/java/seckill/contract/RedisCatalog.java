@@ -50,7 +50,7 @@ public final class RedisCatalog implements Catalog {
 
     @Override
     public Optional<Listing> listing(String sku) throws Redis.Failure {
-        if (!Ids.isValid(sku)) {
+        if (!Ids.isValidActivityOrSku(sku)) {
             return Optional.empty();
         }
         return Optional.of(entries.computeIfAbsent(sku, Entry::new).listing());

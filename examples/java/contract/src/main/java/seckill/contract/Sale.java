@@ -13,8 +13,8 @@ public record Sale(String activity, String sku, long version, long buckets, Stri
     }
 
     public Sale {
-        if (!Ids.isValid(activity) || !Ids.isValid(sku)) {
-            throw new IllegalArgumentException("activity and sku must be 1 to 128 of A-Z a-z 0-9 _ -");
+        if (!Ids.isValidActivityOrSku(activity) || !Ids.isValidActivityOrSku(sku)) {
+            throw new IllegalArgumentException("activity and sku must be 1 to 128 of A-Z a-z 0-9 _ - . and not dots alone");
         }
         if (version < 0 || buckets < 1 || secret == null || secret.isEmpty()) {
             throw new IllegalArgumentException("a sale needs a version, at least one bucket and a secret");

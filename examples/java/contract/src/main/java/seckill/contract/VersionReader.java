@@ -28,8 +28,8 @@ final class VersionReader {
     private final RateLimit searches = new RateLimit(2 * VERSIONS_TO_TRY, 200);
 
     VersionReader(Redis redis, String activity, String key, Map<Long, String> newKeys) {
-        if (!Ids.isValid(activity)) {
-            throw new IllegalArgumentException("the activity must be 1 to 128 of A-Z a-z 0-9 _ -");
+        if (!Ids.isValidActivityOrSku(activity)) {
+            throw new IllegalArgumentException("the activity must be 1 to 128 of A-Z a-z 0-9 _ - . and not dots alone");
         }
         this.redis = redis;
         this.activity = activity;

@@ -39,6 +39,21 @@ class FormulasTest {
     }
 
     @Test
+    void saleIds() {
+        for (JsonNode row : section("sale_ids")) {
+            String id = text(row, "id");
+            assertEquals(row.required("valid").booleanValue(), Ids.isValidActivityOrSku(id), row::toString);
+            if (Ids.isValidActivityOrSku(id)) {
+                var sale = new Sale(text(row, "activity_id"), text(row, "sku_id"), 1, number(row, "buckets"),
+                        text(row, "secret"));
+                String user = text(row, "user_id");
+                assertEquals(text(row, "reservation_id"), sale.reservationId(user, text(row, "request_id")));
+                assertEquals(number(row, "bucket_id"), sale.scopeOf(user).bucket());
+            }
+        }
+    }
+
+    @Test
     void userIds() {
         for (JsonNode row : section("user_ids")) {
             String user = text(row, "id");
