@@ -32,7 +32,7 @@ type SKUAvailability struct {
 	State      SaleState `json:"state"`
 	StartsAtMS int64     `json:"starts_at_ms,omitempty"`
 	EndsAtMS   int64     `json:"ends_at_ms,omitempty"`
-	Available  *int64    `json:"available,omitempty"` // over all buckets
+	Available  *int64    `json:"available,omitempty"` // over all buckets that have not ended
 }
 
 // Availability tells a product page the state of an activity's SKUs. It is a hint, up to a second old: only
@@ -89,7 +89,9 @@ func (s versionStock) describe(nowMS int64, leftBehind bool) SKUAvailability {
 			sku.StartsAtMS = terms.startsAtMS
 		}
 		sku.EndsAtMS = max(sku.EndsAtMS, terms.endsAtMS)
-		*sku.Available += units
+		if state != SaleEnded {
+			*sku.Available += units
+		}
 	}
 
 	return sku
