@@ -56,7 +56,7 @@ func TestFreeViewOnlyAnAdditionPassesTheQuota(t *testing.T) {
 		s.run(exitDone, supplyFirst+"--follow", "2 are available")
 
 		s.setFree(7 + surplus)
-		s.run(exitFailed, supplyFirst+fmt.Sprint("--add ", surplus+9), "8 too few", fmt.Sprintf("at most --add %d fits", surplus+1))
+		s.run(exitFailed, supplyFirst+fmt.Sprint("--add ", surplus+9), "8 too few", fmt.Sprintf("you can add at most %d:", surplus+1))
 		s.run(exitDone, supplyFirst+"--follow", "6 are available")
 		s.run(exitDone, supplyFirst+fmt.Sprint("--add ", surplus+1))
 		s.run(exitDone, supplyFirst+"--withdraw 3", "Lower your stock by 3 now")

@@ -171,7 +171,7 @@ func (a *app) createScopes(ctx context.Context, svc *services.Services, action c
 	if errors.Is(err, sales.ErrMistakes) {
 		return creation, a.refuseMistakes(a.translated(creation.Mistakes), false)
 	}
-	a.warn(creation.LateWarnings...)
+	a.warn(a.translated(creation.LateWarnings)...)
 
 	return creation, err
 }
@@ -238,7 +238,7 @@ func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Cr
 		return err
 	}
 
-	a.warn(sumUpAlike(creation.Warnings)...)
+	a.warn(sumUpAlike(a.translated(creation.Warnings))...)
 	for _, warning := range slices.Concat(creation.Cautions, creation.Omitted.Warnings(), creation.UnreadySummed) {
 		a.warn(warning.In(a.language()))
 	}
@@ -255,7 +255,7 @@ func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Cr
 }
 
 // skuInWarning finds the SKU that a warning names, in words or in a version's id.
-var skuInWarning = regexp.MustCompile(`(?:SKU |:s:)([^ :]+)`)
+var skuInWarning = regexp.MustCompile(`(?:SKU |:s:)([\w.-]+)`)
 
 // sumUpAlike makes one warning of those that differ only in their SKU.
 func sumUpAlike(warnings []string) (summed []string) {

@@ -155,7 +155,7 @@ func (c *stateCommand) pause(ctx context.Context, svc *services.Services, _ conf
 		return c.sel.explain(ctx, svc.Postgres, err)
 	}
 
-	c.a.warn(change.Warnings...)
+	c.a.warn(c.a.translated(change.Warnings)...)
 	c.a.tellAlreadySo(change.AlreadySo)
 	shown := c.a.tellPausedLost(change.Chosen)
 
@@ -178,7 +178,7 @@ func (c *stateCommand) resume(ctx context.Context, svc *services.Services, _ con
 	if c.consent.dryRun {
 		c.a.sayf("%s", texts.Say("ask.dry_run").In(c.a.language()))
 	} else {
-		c.a.warn(change.Warnings...)
+		c.a.warn(c.a.translated(change.Warnings)...)
 	}
 
 	if change.AlreadySo {
@@ -210,7 +210,7 @@ func (c *stateCommand) closeSales(ctx context.Context, svc *services.Services, _
 
 	c.a.tellAbandoned(change.Abandoned)
 	c.a.tellAlreadySo(change.AlreadySo)
-	c.a.warn(change.Warnings...)
+	c.a.warn(c.a.translated(change.Warnings)...)
 
 	return errors.Join(showBuckets(ctx, svc, c.out, change.Scopes()), incompleteChange(change, exitIncomplete))
 }
@@ -467,7 +467,7 @@ func (r *rescheduling) run(ctx context.Context, a *app, svc *services.Services) 
 		return r.sel.explain(ctx, svc.Postgres, err)
 	}
 
-	a.warn(change.Warnings...)
+	a.warn(a.translated(change.Warnings)...)
 	a.tellAlreadySo(change.AlreadySo())
 
 	return printRescheduled(r.out, change.Plans, whole, r.consent.dryRun, true)

@@ -118,7 +118,7 @@ func (a *app) roll(ctx context.Context, svc *services.Services, out *result, r s
 	if err != nil {
 		return err
 	}
-	a.warn(svc.Sales.AwaitDurability(ctx, rolledScopes(r.ActivityID, rolled))...)
+	a.warn(a.translated(svc.Sales.AwaitDurability(ctx, rolledScopes(r.ActivityID, rolled)))...)
 	return printRolled(out, r, rolled)
 }
 
@@ -127,7 +127,7 @@ func (a *app) abortRoll(ctx context.Context, svc *services.Services, out *result
 	if err != nil {
 		return err
 	}
-	a.warn(svc.Sales.AwaitDurability(ctx, scopes)...)
+	a.warn(a.translated(svc.Sales.AwaitDurability(ctx, scopes))...)
 	return showBuckets(ctx, svc, out, scopes)
 }
 

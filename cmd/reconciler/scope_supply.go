@@ -133,7 +133,7 @@ func (a *app) adjustment(ctx context.Context, svc *services.Services, change fun
 		return refusal(err)
 	}
 	a.warnIfNotCurrent(ctx, svc, s.Key.ActivityID, s.Key.Version)
-	a.warn(done.Warnings...)
+	a.warn(a.translated(done.Warnings)...)
 	if done.Repeated {
 		a.warn(fmt.Sprintf("%s started this stock adjustment at %s, and it is applied only once. For another one, use a different --reason or --id",
 			done.Rows[0].CreatedBy, a.stamp(done.Rows[0].CreatedAt)))

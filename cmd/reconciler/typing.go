@@ -176,7 +176,7 @@ func checkRegistered(ctx context.Context, store *pgstore.Store, s reservation.Se
 
 // warnIfNotCurrent warns that buyers will not notice a change to a version that is not the current one.
 func (a *app) warnIfNotCurrent(ctx context.Context, svc *services.Services, activityID string, version int64) {
-	a.warn(svc.Sales.NotCurrentWarnings(ctx, activityID, version)...)
+	a.warn(a.translated(svc.Sales.NotCurrentWarnings(ctx, activityID, version))...)
 }
 
 // explainEmpty warns if there is nothing to list or to do because of an unknown id. That is no error:

@@ -89,12 +89,16 @@ func Duration(text string) (time.Duration, error) {
 }
 
 var (
-	localLayouts = []string{"2006-1-2T15:04:05", "2006-1-2T15:04", "2006-1-2 15:04:05", "2006-1-2 15:04"}
+	// Those with slashes are Excel's on Chinese Windows. The year comes first, so day and month cannot be confused.
+	localLayouts = []string{
+		"2006-1-2T15:04:05", "2006-1-2T15:04", "2006-1-2 15:04:05", "2006-1-2 15:04",
+		"2006/1/2T15:04:05", "2006/1/2T15:04", "2006/1/2 15:04:05", "2006/1/2 15:04",
+	}
 	// zoneLayouts are those of RFC 3339, date(1), psql and the console.
 	zoneLayouts = []string{"Z07:00", " Z07:00", "Z0700", " Z0700", "Z07", " Z07", " UTC"}
 )
 
-// TimeIn reads a time with its zone: RFC 3339, also with a blank for the T or without seconds. It reads a day and hour
+// TimeIn reads a time with its zone: RFC 3339, also with slashes, a blank for the T, or no seconds. It reads a day and hour
 // without a zone in the given one, if that is not nil.
 func TimeIn(text string, assumed *time.Location) (time.Time, error) {
 	text = strings.ToUpper(strings.TrimSpace(width.Fold.String(text))) // a Chinese keyboard types 20：00

@@ -58,7 +58,7 @@ func TestTime(t *testing.T) {
 		noon: noon, "2026-11-01t12:00:00z": noon, "2026-11-01 20:00+08:00": noon, "2026-11-1 20：00：00 +0800": noon, "2026-11-01 07:00:00-05": noon,
 		"2026-11-01 12:00 utc": noon, "2026-11-01T12:00:00.25Z": "2026-11-01T12:00:00.25Z",
 		"2026-11-01 20:00": "!2026-11-01T20:00:00Z for UTC", "2026-11-01": example, "2026-11-31T00:00:00Z": example, "2026-11-01T24:00:00Z": example,
-		"2026-11-01 20:00 CST": example, "2026-11-01 8:00 PM": example, "2026-11-01-20:00": example, "01/11/2026": example, "2026/11/01 20:00Z": example,
+		"2026-11-01 20:00 CST": example, "2026-11-01 8:00 PM": example, "2026-11-01-20:00": example, "01/11/2026": example, "1/11/2026 20:00Z": example,
 	})
 }
 
@@ -116,5 +116,20 @@ func readsBack[T any](t *testing.T, text string, read func(string) (T, error), w
 	}
 	if again, err := read(write(value)); err != nil || write(again) != write(value) {
 		t.Errorf("%q is read as %s, and that as %s: %v", text, write(value), write(again), err)
+	}
+}
+
+func TestADateWithSlashesIsReadLikeOneWithHyphens(t *testing.T) {
+	for _, zone := range []*time.Location{nil, time.FixedZone("Beijing", 8*60*60)} {
+		for _, day := range []string{"2027-01-09", "2027-1-9", "2027-12-31", "2027-2-30"} {
+			for _, clock := range []string{"", " 10:00", " 9:05", " 0:00:30", "T10:00", " 10：00", " 10:00+08:00", " 10:00 UTC"} {
+				want, wantErr := TimeIn(day+clock, zone)
+
+				typed := strings.ReplaceAll(day, "-", "/") + clock
+				if got, err := TimeIn(typed, zone); !got.Equal(want) || (err == nil) != (wantErr == nil) {
+					t.Errorf("%q in %v: %v, %v; want %v, %v", typed, zone, got, err, want, wantErr)
+				}
+			}
+		}
 	}
 }

@@ -50,7 +50,7 @@ func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
 		// This attempt or an earlier one may have been committed. A new id would then change the stock twice.
 		data.Retry = !data.Request.DryRun && len(data.Rows) == 0
 		if data.Retry && (status >= http.StatusInternalServerError || down(err)) {
-			data.Problem.Word = "supply_unknown"
+			data.Problem = &pageError{Word: "supply_unknown", Detail: err.Error()}
 		}
 	}
 	c.render(w, r, status, "supply", &data)
@@ -105,7 +105,7 @@ func (c *Console) apiAdjustment(w http.ResponseWriter, r *http.Request) error {
 	}
 	done, err := c.adjust(r.Context(), data.Request)
 	status := http.StatusOK
-	answer := adjustmentAnswer{Adjusted: apitypes.OfAdjusted(done, data.Request.DryRun), Warnings: done.Warnings}
+	answer := adjustmentAnswer{Adjusted: apitypes.OfAdjusted(done, data.Request.DryRun), Warnings: texts.InEnglish(done.Warnings)}
 	if !done.Caution.IsZero() {
 		answer.Warnings = append(answer.Warnings, done.Caution.EN)
 	}

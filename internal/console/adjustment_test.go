@@ -51,7 +51,7 @@ func TestShopWithItsOwnStockTableIsToldWhatToDo(t *testing.T) {
 	s.exec(`DROP TABLE shop.stock CASCADE`)
 	v, form := s.browser(changeToken), s.versionPath()+"/supply?action="
 	_, refused, _ := v.get(form + "add&units=10")
-	reads(t, refused, "First raise the total", "I have raised")
+	reads(t, refused, "first raise the total", "I have raised")
 	reads(t, v.press(v.page(form+"add&units=10&total_raised=1"), "add", "x"), "Stock adjusted", "210")
 	reads(t, v.press(v.page(form+"withdraw&units=4"), "withdraw", "x"), "206", "lower your stock")
 }

@@ -27,7 +27,7 @@ const maxButtonPath = 8000
 func (s translator) advice(text any, taskKind string, changes bool) template.HTML {
 	return marked(flagHint.ReplaceAllString(s.say(text), "$1"), func(code string) string {
 		b := buttonFor(code, taskKind)
-		if b.path == "" || len(b.path) > maxButtonPath || (b.changes && !changes) {
+		if !b.usable() || (b.changes && !changes) {
 			return commandElement(code)
 		}
 		label := s.state("do", b.name)
@@ -45,6 +45,8 @@ type button struct {
 	changes    bool
 }
 
+func (b button) usable() bool { return b.path != "" && len(b.path) <= maxButtonPath }
+
 // command is a command of the catalogue, such as `reconciler task approve 7 --action accept`.
 type command struct {
 	name     string // task approve
@@ -53,7 +55,7 @@ type command struct {
 }
 
 // consoleFlags are the flags that a page can stand for. A command with any other stays a command.
-var consoleFlags = []string{"activity", "sku", "version", "bucket", "scope", "kind", "cause", "action", "reason", "lang", "add", "max", "reservation", "deep", "starts", "ends", "file"}
+var consoleFlags = []string{"activity", "sku", "version", "bucket", "scope", "kind", "cause", "action", "reason", "lang", "add", "withdraw", "max", "reservation", "deep", "starts", "ends", "file", "yes"}
 
 func parseCommand(code string) (c command, ok bool) {
 	call, ours := strings.CutPrefix(code, "reconciler ")
@@ -187,16 +189,22 @@ func (c command) saleButton(verb string) button {
 
 // supplyButton passes on an advised number with its reason, by which reports tell those units from a delivery.
 func (c command) supplyButton(page string) button {
-	units := c.flags.Get("add")
-	if _, err := strconv.Atoi(units); err != nil { // a placeholder
-		return button{"supply", page + "#supply", true}
+	name, action := "supply", "add"
+	if c.flags.Has("withdraw") {
+		name = "withdraw"
+		action = "withdraw"
 	}
 
-	query := url.Values{"action": {"add"}, "units": {units}}
+	units := c.flags.Get(action)
+	if _, err := strconv.Atoi(units); err != nil { // a placeholder
+		return button{name, page + "#supply", true}
+	}
+
+	query := url.Values{"action": {action}, "units": {units}}
 	if reason := c.flags.Get("reason"); pgstore.IsAdvised(reason) {
 		query.Set("reason", reason)
 	}
-	return button{"supply", withQuery(page+"/supply", query), true}
+	return button{name, withQuery(page+"/supply", query), true}
 }
 
 func (c command) rescheduleButton(page string, query url.Values) button {

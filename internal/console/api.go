@@ -8,6 +8,7 @@ import (
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/health/status"
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile/render"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -184,7 +185,7 @@ func (c *Console) apiChangeScopes(w http.ResponseWriter, r *http.Request) error 
 	if _, err := c.applyToVersion(r, d); err != nil {
 		return err
 	}
-	return c.writeScopes(w, r, scopeList{AlreadySo: d.AlreadySo, Warnings: allWithRoutes(d.Warnings)})
+	return c.writeScopes(w, r, scopeList{AlreadySo: d.AlreadySo, Warnings: allWithRoutes(texts.InEnglish(d.Warnings))})
 }
 
 func (c *Console) apiReport(w http.ResponseWriter, r *http.Request) error {

@@ -26,7 +26,7 @@ import (
 type skuArrayKey struct{}
 
 // withJSON turns a JSON object into the request's form, so that pages and API share their handlers.
-func withJSON(h handler) handler {
+func withJSON(rt route) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		fields, err := decodeObject(r)
 		if err != nil {
@@ -41,7 +41,7 @@ func withJSON(h handler) handler {
 				r = r.WithContext(context.WithValue(r.Context(), skuArrayKey{}, items))
 			} else {
 				var text string
-				text, err = textOfValue(fields[name])
+				text, err = rt.textOfField(name, fields[name])
 				r.PostForm.Set(name, text)
 			}
 			if err != nil {
@@ -53,7 +53,7 @@ func withJSON(h handler) handler {
 			}
 		}
 
-		return h(w, r)
+		return rt.checked(w, r)
 	}
 }
 
@@ -76,6 +76,16 @@ func decodeObject(r *http.Request) (fields map[string]any, _ error) {
 	}
 
 	return fields, nil
+}
+
+// textOfField takes a boolean only for a field that is true or false. Any other would read it as the id or text "true".
+func (rt route) textOfField(name string, value any) (string, error) {
+	isText := func(f field) bool { return f.name == name && !slices.Contains(f.oneOf, "true") }
+	if _, isBool := value.(bool); isBool && slices.ContainsFunc(rt.body, isText) {
+		return "", errors.New("want a string or a number")
+	}
+
+	return textOfValue(value)
 }
 
 // wholeNumber also matches 100.0, as some languages write a computed number. Beyond 15 digits, that may have been rounded.
@@ -116,7 +126,6 @@ func itemsOf(array []any) ([]skulist.Item, error) {
 			return nil, fmt.Errorf("element %d: %w", i+1, err)
 		}
 
-		item.Line = i + 1
 		items[i] = item
 		seen[item.SKU] = true
 	}
@@ -213,10 +222,12 @@ func (c command) route() string {
 		if c.flags.Has("follow") { // only the command can
 			return ""
 		}
-		if c.flags.Has("add") {
-			c.flags.Set("action", "add")
-			c.flags.Set("units", c.flags.Get("add"))
-			c.flags.Del("add")
+		for _, action := range []string{"add", "withdraw"} {
+			if c.flags.Has(action) {
+				c.flags.Set("action", action)
+				c.flags.Set("units", c.flags.Get(action))
+				c.flags.Del(action)
+			}
 		}
 		return "/scopes" + inPath("activity") + inPath("sku") + inPath("version") + "/supply"
 	case "sale replace":

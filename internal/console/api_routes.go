@@ -208,9 +208,9 @@ func (c *Console) registerAPI(read, change func(string, handler)) {
 	for _, r := range c.apiRoutes() {
 		switch {
 		case r.onlyReads:
-			read(r.pattern, withJSON(r.checked))
+			read(r.pattern, withJSON(r))
 		case strings.HasPrefix(r.pattern, http.MethodPost):
-			change(r.pattern, withJSON(r.checked))
+			change(r.pattern, withJSON(r))
 		default:
 			read(r.pattern, r.serve)
 		}

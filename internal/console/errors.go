@@ -54,9 +54,8 @@ var refusals = []refusal{
 
 	{one(sales.ErrAdjustmentUnfinished), http.StatusAccepted, "unfinished", false},
 	{one(sales.ErrAdjustmentShort), http.StatusConflict, "short", true},
-	{one(pgstore.ErrTotalNotRaised), http.StatusConflict, "total", false},
 	{one(pgstore.ErrRolling), http.StatusConflict, "rolling", true},
-	{one(transfer.ErrSupplyRefused), http.StatusConflict, "supply", false},
+	{one(transfer.ErrSupplyRefused), http.StatusConflict, "state", false},
 	{one(errUnits), http.StatusBadRequest, "units", true},
 
 	{isA[*skulist.Error], http.StatusBadRequest, "list", true},
@@ -67,9 +66,9 @@ var refusals = []refusal{
 	{one(pgstore.ErrNotOperator), http.StatusConflict, "operator", true},
 	{isA[*sales.RefusedError], http.StatusConflict, "state", true},
 	{isA[*pgstore.VersionDiffersError], http.StatusConflict, "exists", false},
-	{isA[*sales.TimesError], http.StatusConflict, "times", false},
+	{isA[*sales.TimesError], http.StatusConflict, "state", false},
 
-	{one(sales.ErrWhichVersion), http.StatusConflict, "version", false},
+	{one(sales.ErrWhichVersion), http.StatusConflict, "state", false},
 	{one(errNotAll), http.StatusConflict, "not_all", false},
 
 	{one(texts.ErrTooLong), http.StatusBadRequest, "long", true},
@@ -99,12 +98,15 @@ var refusals = []refusal{
 	{one(pgstore.ErrNotOverruled), http.StatusConflict, "lifted", false},
 	{one(pgstore.ErrHaltNotRejected), http.StatusConflict, "halt", false},
 	{isA[*sales.StateError], http.StatusConflict, "state", false},
-	{isA[*sales.ConfigMissingError], http.StatusConflict, "lost", false},
+	{isA[*sales.ConfigMissingError], http.StatusConflict, "state", false},
 	{one(pgstore.ErrRebuilding), http.StatusConflict, "rebuilding", true},
 	{isA[*rebuild.RefusedError], http.StatusConflict, "state", false},
 
 	{one(admin.ErrTooLarge), http.StatusRequestEntityTooLarge, "large", true},
 	{down, http.StatusServiceUnavailable, "away", false},
+	{one(transfer.ErrUnreadable), http.StatusConflict, "uncountable", false},
+	{one(transfer.ErrContradictory), http.StatusConflict, "uncountable", false},
+	{one(sales.ErrNoneLost), http.StatusConflict, "none_lost", true},
 	{one(sales.ErrNothingLeft), http.StatusConflict, "nothing_left", true},
 }
 
@@ -154,7 +156,7 @@ func statusOf(err error) int {
 type pageError struct {
 	Word, Detail, Field string
 	Rows                []texts.Text // the problems of a SKU list, or a shortfall of stock
-	Why                 texts.Text   // replaces the sentence
+	Why                 []texts.Text // replaces the sentence
 }
 
 func describeError(err error) pageError {
@@ -173,9 +175,16 @@ func describeError(err error) pageError {
 	if short, is := errors.AsType[*approval.ShortfallError](err); is {
 		described.Rows = []texts.Text{short.Text()}
 	}
-	if refused, is := errors.AsType[*sales.RefusedError](err); is {
-		described.Why = refused.Why
+	if times, is := errors.AsType[*sales.TimesError](err); is {
+		described.Field = times.Field
 	}
+
+	// What an unfinished adjustment has met must not read as its refusal.
+	if why, rest := texts.Explain(err); len(why) > 0 && !errors.Is(err, sales.ErrAdjustmentUnfinished) {
+		described.Why = why
+		described.Detail = rest
+	}
+
 	return described
 }
 

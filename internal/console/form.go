@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -167,6 +166,7 @@ func (s *step) Done() bool { return !s.DryRun && s.Problem == nil }
 type input struct {
 	Name, Value string
 	Wrong       bool
+	Explained   bool // the page names the cause, which a general hint could contradict
 	Required    bool
 }
 
@@ -174,8 +174,12 @@ type input struct {
 func (s *step) Input(name string, fallback ...string) input {
 	in := input{Name: name, Value: cmp.Or(s.Typed(name), cmp.Or(fallback...))}
 	if p := s.Problem; p != nil {
-		refusedTogether := p.Word == "times" && in.Value != "" && slices.Contains([]string{"starts", "ends", "longer_by"}, name)
-		in.Wrong = p.Field == name || refusedTogether
+		in.Wrong = p.Field == name
+		if p.Field == "ends" && s.Typed("longer_by") != "" { // either field moves the end
+			in.Wrong = (name == "ends" || name == "longer_by") && in.Value != ""
+		}
+
+		in.Explained = len(p.Why) > 0
 	}
 	return in
 }

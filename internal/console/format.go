@@ -34,6 +34,7 @@ func functions(s translator, changes bool) template.FuncMap {
 		"say":          s.say,
 		"prose":        func(text any) template.HTML { return prose(s.say(text)) },
 		"advice":       func(text any, kind ...string) template.HTML { return s.advice(text, cmp.Or(kind...), changes) },
+		"guidance":     func(text any) guidance { return s.guidance(text, changes) },
 		"decision":     s.decisionLabel,
 		"applies":      s.applyLabel,
 		"timesIn":      func(text any) template.HTML { return template.HTML(withTimes(fmt.Sprint(text))) }, //nolint:gosec // it is escaped
@@ -115,11 +116,13 @@ func (s translator) duration(d time.Duration) string {
 	}
 }
 
-// fromNow says how far away a time is, to the minute.
+// fromNow says how far away a time is. One that is ahead has up to two units.
 func (s translator) fromNow(t time.Time) string {
 	switch left := time.Until(t).Round(time.Minute); {
 	case left > 2*time.Hour && left < 48*time.Hour && left%time.Hour >= 2*time.Minute: // or "longer by 30m" might show no change
 		return s.must("time_ahead", "time", s.duration(left)+" "+s.duration(left%time.Hour))
+	case left >= 48*time.Hour:
+		return s.must("time_ahead", "time", s.daysAndHours(left))
 	case left > 0:
 		return s.must("time_ahead", "time", s.duration(left))
 	case left < 0:
@@ -127,6 +130,16 @@ func (s translator) fromNow(t time.Time) string {
 	default:
 		return s.must("time_now")
 	}
+}
+
+// daysAndHours rounds to the hour.
+func (s translator) daysAndHours(d time.Duration) string {
+	d = d.Round(time.Hour)
+	if hours := d / time.Hour % 24; hours > 0 {
+		return fmt.Sprintf("%s %d %s", s.duration(d), hours, s.state("unit", "h"))
+	}
+
+	return s.duration(d)
 }
 
 // flagName finds what a browser would break after its hyphens.

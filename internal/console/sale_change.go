@@ -33,7 +33,7 @@ type saleChange struct {
 
 	Plans    []sales.Rescheduled
 	Slips    []texts.Text
-	Warnings []string
+	Warnings []texts.Text
 	// Unconfirmed means that a Redis failover may lose the change, so its result gets a page with the warnings.
 	Unconfirmed bool
 	// Retyped means that times were confirmed which the preview did not show, so this is their preview.
@@ -235,7 +235,7 @@ func (d *saleChange) TypedTimes() string {
 
 // warningsForAPI lists everything that the page would warn of.
 func (d *saleChange) warningsForAPI() []string {
-	all := slices.Concat(texts.InEnglish(d.Slips), d.Warnings)
+	all := texts.InEnglish(slices.Concat(d.Slips, d.Warnings))
 	if d.NothingResumed() {
 		all = append(all, texts.Say("change.nothing_resumed").EN)
 	}

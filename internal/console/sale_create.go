@@ -9,9 +9,11 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/apitypes"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/sales/skulist"
 	"github.com/seckill/reconciler/internal/texts"
@@ -83,6 +85,7 @@ func (c *Console) fillWithCampaign(r *http.Request) error {
 		return err
 	}
 
+	zone := readersZone(r)
 	r.Form = url.Values{"version": {strconv.FormatInt(version, 10)}}
 	if len(open) == 0 {
 		return nil
@@ -95,10 +98,23 @@ func (c *Console) fillWithCampaign(r *http.Request) error {
 
 	r.Form.Set("sku", list.Text())
 	r.Form.Set("buckets", strconv.FormatInt(open[0].Buckets, 10))
-	r.Form.Set("starts", open[0].StartsAt.In(readersZone(r)).Format(time.RFC3339Nano))
-	r.Form.Set("ends", open[0].EndsAt.In(readersZone(r)).Format(time.RFC3339Nano))
+	r.Form.Set("retention", config.FormatDuration(open[0].RetentionUntil.Sub(open[0].EndsAt)))
+	r.Form.Set("starts", timeToEdit(open[0].StartsAt.In(zone)))
+	r.Form.Set("ends", timeToEdit(open[0].EndsAt.In(zone)))
+	r.Form.Set("zone", zone.String())
 
 	return nil
+}
+
+// timeToEdit writes a time as an operator types it, such as 2027-01-09 10:00. In the hour that the end of daylight
+// saving time repeats, that may need the offset.
+func timeToEdit(at time.Time) string {
+	text := strings.TrimSuffix(at.Format(time.DateTime), ":00")
+	if read, _ := config.TimeIn(text, at.Location()); read.Unix() != at.Unix() {
+		return text + at.Format(" -07:00")
+	}
+
+	return text
 }
 
 func (c *Console) apiCreate(w http.ResponseWriter, r *http.Request) error {
@@ -110,7 +126,7 @@ func (c *Console) apiCreate(w http.ResponseWriter, r *http.Request) error {
 	notes := slices.Concat(data.List.Notes, data.ListWarnings(), data.Result.Omitted.Warnings(), data.Result.Unready)
 	answer := apitypes.OfCreation(data.Result, data.List, data.DryRun)
 	answer.Mistakes = allWithRoutes(answer.Mistakes)
-	answer.Warnings = allWithRoutes(slices.Concat(data.Result.Warnings, texts.InEnglish(notes)))
+	answer.Warnings = allWithRoutes(texts.InEnglish(slices.Concat(data.Result.Warnings, notes)))
 	writeJSON(w, http.StatusOK, answer)
 
 	return nil

@@ -133,3 +133,25 @@ func columnLabel(c skulist.Column) string {
 	}
 	return fmt.Sprintf("%d. %.40s (%s)", c.Position, c.Name, cmp.Or(strings.Join(values, " | "), dash))
 }
+
+// ListRows is the height of the field for the list: all its lines and a new one, as far as they fit on a screen.
+func (d *creation) ListRows() int {
+	const minRows, maxRows = 3, 25
+
+	rows := max(strings.Count(strings.TrimSpace(d.Typed("sku")), "\n")+2, minRows)
+
+	return min(rows, maxRows)
+}
+
+// Upload selects the word upload_NAME, which says what has become of the file of a refused form. A page cannot keep
+// the file chosen. It is empty without such a file.
+func (d *creation) Upload() string {
+	switch {
+	case d.Problem == nil, d.r.MultipartForm == nil, len(d.r.MultipartForm.File["file"]) == 0:
+		return ""
+	case d.Typed("sku") == "":
+		return "dropped"
+	default:
+		return "copied"
+	}
+}

@@ -37,8 +37,8 @@ func TestASaleIsCreatedAfterItsPreview(t *testing.T) {
 		{newSale(s, "milk", "7").with("ends", "2026-11-11 20:00"), 400, "Invalid time format"},
 		{newSale(s, "milk", "7").with("ends", ""), 400, "Invalid time format"},
 		{newSale(s, "milk", "7").with("starts", "+3h"), 400, "not after the start"},
-		{newSale(s, "milk", "7").with("buckets", "99999999999"), 400, "buckets:"},
-		{newSale(s, "<b>:", "7"), 400, `line 1, SKU "<b>:"`},
+		{newSale(s, "milk", "7").with("buckets", "99999999999"), 400, "is not in [1, "},
+		{newSale(s, "<b>:", "7"), 400, `SKU "<b>:"`},
 		{newSale(s, "bread", "7").with("total", "301"), 409, "already exists with other values"},
 	} {
 		status, page, _ := v.get(c.form.page())

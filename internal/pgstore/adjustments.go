@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -37,7 +38,7 @@ func (s *Store) CheckAdjustment(ctx context.Context, r transfer.SupplyRequest) e
 	return failed("check the stock adjustment", checkAdjustment(ctx, s.pool, r))
 }
 
-var errUnopened = fmt.Errorf("%w: the roll to this version is not finished: run `sale roll` again first", transfer.ErrSupplyRefused)
+func refuseUnopened() error { return transfer.RefuseSupply(texts.Say("supply.unopened")) }
 
 func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest) error {
 	var successor int64
@@ -51,11 +52,11 @@ func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest) 
 	case err != nil:
 		return err
 	case successor != 0:
-		return fmt.Errorf("%w: a roll to version %d has begun: finish it, and change the stock of that version", transfer.ErrSupplyRefused, successor)
+		return transfer.RefuseSupply(texts.Say("supply.rolling", "activity", r.Key.ActivityID, "next", successor))
 	case unopened: // resumed by hand; the shop may have no total for it yet
-		return errUnopened
+		return refuseUnopened()
 	case repeated:
-		return fmt.Errorf("%w: another operator has just started the same stock adjustment", transfer.ErrSupplyRefused)
+		return transfer.RefuseSupply(texts.Say("supply.just_started"))
 	case r.Units > 0 && reference:
 		return mayRaiseReferenceStock(ctx, db)
 	default:
@@ -127,7 +128,7 @@ func beginRow(ctx context.Context, tx pgx.Tx, t transfer.Transfer) error {
 		return err
 	}
 	if tag.RowsAffected() == 0 {
-		return fmt.Errorf("%w: bucket %d has just been closed or held", transfer.ErrSupplyRefused, t.Scope().Bucket)
+		return transfer.RefuseSupply(texts.Say("supply.just_closed", "bucket", t.Scope().Bucket))
 	}
 	if err := insertAdjustment(ctx, tx, t); err != nil {
 		return err

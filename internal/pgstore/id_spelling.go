@@ -1,8 +1,11 @@
 package pgstore
 
 import (
+	"cmp"
 	"context"
 	"math/big"
+	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -11,9 +14,24 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// Misspelling is an id that the shop's column takes as equal to one that it writes differently, such as 0017 and 17.
-// Orders would be made, but never counted, because the views are compared as text.
-type Misspelling struct{ Typed, InShop string }
+// Misspelling is an id that the shop's column does not hold as it was typed.
+//
+// If the column takes it as equal to one that it writes differently, such as 0017 and 17, orders would be made but never
+// counted, because the views are compared as text. If the column cannot hold it, such as NaN in a bigint, no order succeeds.
+type Misspelling struct {
+	Typed        string
+	InShop       string // empty if the column cannot hold the id
+	Column, Type string // the type is set only if the column holds nothing but numbers or UUIDs
+}
+
+// narrowTypes cannot hold every id. Those with bits hold only integers.
+var narrowTypes = map[uint32]struct {
+	name string
+	bits int
+}{
+	pgtype.Int2OID: {"smallint", 16}, pgtype.Int4OID: {"integer", 32}, pgtype.Int8OID: {"bigint", 64},
+	pgtype.NumericOID: {name: "numeric"}, pgtype.UUIDOID: {name: "uuid"},
+}
 
 // Misspellings finds them by the types of the stock view's columns. It finds none without that view.
 func (s *Store) Misspellings(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]Misspelling, error) {
@@ -44,8 +62,8 @@ func (s *Store) Misspellings(ctx context.Context, versions []reservation.Version
 		}
 
 		for i, id := range ids {
-			if inShop := spell(id); inShop != "" && inShop != id {
-				found[versions[i]] = Misspelling{id, inShop}
+			if inShop := spell(id); inShop != id {
+				found[versions[i]] = Misspelling{id, inShop, column.name, narrowTypes[column.typ].name}
 			}
 		}
 	}
@@ -53,7 +71,7 @@ func (s *Store) Misspellings(ctx context.Context, versions []reservation.Version
 	return found, nil
 }
 
-// speller returns a function that writes one of the ids as the column does, or returns "" if that is unknown.
+// speller returns a function that writes one of the ids as the column does, or returns "" if the column cannot hold it.
 func (c idColumn) speller(ctx context.Context, db querier, ids []string) (func(id string) string, error) {
 	if !c.citext {
 		return c.spell, nil
@@ -74,17 +92,29 @@ func (c idColumn) speller(ctx context.Context, db querier, ids []string) (func(i
 			return id
 		}
 
-		return byLowerCase[strings.ToLower(id)]
+		return cmp.Or(byLowerCase[strings.ToLower(id)], id)
 	}, err
 }
 
+// decimalID splits a number into its whole part and its fraction.
+var decimalID = regexp.MustCompile(`^(-?\d+)(\.\d+)?$`)
+
 func (c idColumn) spell(id string) string {
-	switch c.typ {
-	case pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.NumericOID:
-		if n, isNumber := new(big.Int).SetString(id, 10); isNumber {
-			return n.String()
+	narrow, isNarrow := narrowTypes[c.typ]
+
+	switch {
+	case !isNarrow:
+		return id
+	case narrow.bits > 0:
+		if n, err := strconv.ParseInt(id, 10, narrow.bits); err == nil {
+			return strconv.FormatInt(n, 10)
 		}
-	case pgtype.UUIDOID:
+	case c.typ == pgtype.NumericOID:
+		if parts := decimalID.FindStringSubmatch(id); parts != nil {
+			n, _ := new(big.Rat).SetString(id)
+			return n.FloatString(len(strings.TrimPrefix(parts[2], ".")))
+		}
+	default:
 		var uuid pgtype.UUID
 		if uuid.Scan(id) == nil {
 			return uuid.String()

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -160,7 +161,7 @@ func (s *Store) HasReferenceStock(ctx context.Context) (bool, error) {
 func raiseReferenceStock(ctx context.Context, tx pgx.Tx, v reservation.VersionID, units int64) error {
 	tag, err := tx.Exec(ctx, `UPDATE shop.stock SET total = total + $4 WHERE `+ofVersion, versionArgs(v, units)...)
 	if err == nil && tag.RowsAffected() == 0 {
-		return fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, ErrNoStockRow)
+		return transfer.RefuseSupplyAs(errors.Join(transfer.ErrSupplyRefused, ErrNoStockRow), texts.Say("supply.no_reference_row"))
 	}
 	return err
 }
@@ -173,7 +174,7 @@ func mayRaiseReferenceStock(ctx context.Context, db querier) error {
 	if err != nil || allowed {
 		return err
 	}
-	return fmt.Errorf("%w: adding to shop.stock needs a login that is a member of seckill_operator", transfer.ErrSupplyRefused)
+	return transfer.RefuseSupply(texts.Say("supply.not_operator"))
 }
 
 // ReadWhole names the tables that a reconciliation would read whole for lack of an index, and their size in bytes.

@@ -1,6 +1,10 @@
 package sales
 
-import "github.com/seckill/reconciler/internal/texts"
+import (
+	"fmt"
+
+	"github.com/seckill/reconciler/internal/texts"
+)
 
 // RefusedError means that a change cannot be applied as typed, and that nothing was changed.
 type RefusedError struct {
@@ -9,7 +13,15 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string { return e.Why.EN }
 
+// Explanation implements [texts.Explainer].
+func (e *RefusedError) Explanation() texts.Text { return e.Why }
+
 func refuse(why ...texts.Text) error { return &RefusedError{texts.Sentences(why...)} }
+
+// failedHalfway says what a failure has left behind, and how to finish the change.
+func failedHalfway(what texts.Text, failure error) error {
+	return fmt.Errorf("%w: %w", texts.Refuse(nil, what), failure)
+}
 
 // ActionOptions are common to the requests of [Manager.Pause], [Manager.Resume], [Manager.Close], [Manager.Create],
 // [Manager.Replace] and [Manager.Reschedule]. Each of these returns a P: its result, or the preview in a dry run. With

@@ -39,13 +39,13 @@ type Creation struct {
 	// Cautions say where the result may not be what was typed.
 	Cautions []texts.Text
 
-	Warnings []string
+	Warnings []texts.Text
 	Omitted  Omitted
 	Unready  []texts.Text // the findings of package readiness
 	// UnreadySummed is Unready with one warning for the SKUs that have the same problem.
 	UnreadySummed []texts.Text
 	// LateWarnings are only in the result. They name the Redis servers that did not confirm the new buckets, for example.
-	LateWarnings []string
+	LateWarnings []texts.Text
 }
 
 // ErrMistakes refuses a creation that has [Creation.Mistakes] and is not forced. A dry run only lists them.

@@ -109,7 +109,7 @@ func (m *Manager) applyReplacement(ctx context.Context, plan *replacement, r Cre
 	}
 
 	if err != nil && !plan.tooLate {
-		return fmt.Errorf("the replacement is unfinished, and the campaign may stay paused: repeat the same request to finish it: %w", err)
+		return failedHalfway(texts.Say("unfinished.replacement"), err)
 	}
 
 	return err
@@ -268,7 +268,7 @@ func (m *Manager) closeReplaced(ctx context.Context, plan *replacement, actor, r
 	}
 
 	if slices.ContainsFunc(m.redis.Snapshots(ctx, leftOver), hasPurchases) {
-		plan.LateWarnings = append(plan.LateWarnings, texts.Say("replace.sold_meanwhile", "activity", plan.activityID, "old", plan.old).EN)
+		plan.LateWarnings = append(plan.LateWarnings, texts.Say("replace.sold_meanwhile", "activity", plan.activityID, "old", plan.old))
 	}
 
 	return nil
@@ -341,7 +341,7 @@ func (m *Manager) resumeChosen(ctx context.Context, c Chosen, r StateRequest) (w
 		return err
 	})
 	if err != nil {
-		return warning, fmt.Errorf("the sale is resumed, but the version that an interrupted replacement has begun is still open: close it: %w", err)
+		return warning, failedHalfway(texts.Say("unfinished.resume", "activity", r.ActivityID), err)
 	}
 
 	return warning, nil

@@ -2,8 +2,9 @@ package sales
 
 import (
 	"context"
-	"fmt"
 	"slices"
+
+	"github.com/seckill/reconciler/internal/texts"
 )
 
 // RescheduleRequest asks to move the start or the end of sales.
@@ -21,7 +22,7 @@ type ScheduleChange struct {
 	Chosen
 
 	Plans    []Rescheduled // one for each sale, once they have passed the checks
-	Warnings []string
+	Warnings []texts.Text
 }
 
 // AlreadySo reports whether every sale has the times that were asked for.
@@ -63,11 +64,11 @@ func (m *Manager) Reschedule(ctx context.Context, r RescheduleRequest) (change S
 }
 
 // NotCurrentWarnings warns if buyers will not notice a change to the version, because gateways sell another one.
-func (m *Manager) NotCurrentWarnings(ctx context.Context, activityID string, version int64) []string {
+func (m *Manager) NotCurrentWarnings(ctx context.Context, activityID string, version int64) []texts.Text {
 	current, known, _ := m.redis.CurrentVersion(ctx, activityID) // a hint must not fail the change
 	if !known || current == version {
 		return nil
 	}
 
-	return []string{fmt.Sprintf("the current version is %d, not %d: its sale is unchanged", current, version)}
+	return []texts.Text{texts.Say("warning.not_current", "current", current, "version", version)}
 }

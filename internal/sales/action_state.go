@@ -36,7 +36,7 @@ type StateChange struct {
 	AlreadySo bool
 
 	Abandoned   []reservation.Scope // the lost buckets that were closed
-	Warnings    []string            // set only in the result, so that their lookup cannot delay a pause
+	Warnings    []texts.Text        // set only in the result, so that their lookup cannot delay a pause
 	Unconfirmed bool                // one of them says that a Redis failover may lose the change
 }
 
@@ -74,7 +74,7 @@ func (m *Manager) Pause(ctx context.Context, r StateRequest) (change StateChange
 	})
 
 	if len(lostSKUs) > 0 {
-		result.Warnings = append(result.Warnings, fmt.Sprintf("SKU %s: %s", strings.Join(lostSKUs, ", "), pausedOnlyInRedis(r.ActivityID, registered.Version)))
+		result.Warnings = append(result.Warnings, texts.Say("of_sku", "sku", strings.Join(lostSKUs, ", "), "text", pausedOnlyInRedis(r.ActivityID, registered.Version)))
 		result.Unconfirmed = true
 	}
 
@@ -101,7 +101,7 @@ func (m *Manager) Resume(ctx context.Context, r StateRequest) (change StateChang
 		warning, err = m.resumeChosen(ctx, change.Chosen, r)
 		return err
 	})
-	result.Warnings = appendNew(result.Warnings, warning.EN)
+	result.Warnings = appendNew(result.Warnings, warning)
 
 	return result, err
 }

@@ -35,8 +35,8 @@ type Adjusted struct {
 	Recovered bool  // Redis already had the units, and PostgreSQL had lost their record
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
 
-	Warnings []string   // see [Manager.AwaitDurability]
-	Caution  texts.Text // why a withdrawal needs a confirmation
+	Warnings []texts.Text // see [Manager.AwaitDurability]
+	Caution  texts.Text   // why a withdrawal needs a confirmation
 
 	fromWithheld int64 // the withdrawn units that buckets have yet to hand over from their withheld ones
 }
@@ -81,7 +81,7 @@ func (m *Manager) adjust(ctx context.Context, s Adjustment) (Adjusted, error) {
 
 	result, err := m.planAdjustment(ctx, s)
 	if err == nil && !result.Caution.IsZero() && !s.Confirmed {
-		return Adjusted{Caution: result.Caution}, fmt.Errorf("%w. %s", ErrWithdrawsWithheld, result.Caution.EN)
+		return Adjusted{Caution: result.Caution}, transfer.RefuseSupplyAs(ErrWithdrawsWithheld, texts.Sentences(texts.Say("supply.unconfirmed"), result.Caution))
 	}
 
 	s.FromWithheld = result.fromWithheld
@@ -116,7 +116,7 @@ func (m *Manager) outlook(ctx context.Context, v reservation.VersionID, now allo
 }
 
 // awaitRows is [Manager.AwaitDurability] for the buckets of a stock adjustment.
-func (m *Manager) awaitRows(ctx context.Context, rows []transfer.Transfer) []string {
+func (m *Manager) awaitRows(ctx context.Context, rows []transfer.Transfer) []texts.Text {
 	scopes := make([]reservation.Scope, len(rows))
 	for i, row := range rows {
 		scopes[i] = row.Scope()
@@ -229,7 +229,7 @@ func (m *Manager) checkAdjustment(ctx context.Context, s Adjustment, offer stock
 	if err := m.postgres.CheckAdjustment(ctx, s.SupplyRequest); err != nil || s.Units <= 0 {
 		return err
 	}
-	return m.allocator.CheckAddition(ctx, offer, s.Units, s.TotalRaised)
+	return m.allocator.CheckAddition(ctx, s.Key, offer, s.Units, s.TotalRaised)
 }
 
 // matches refuses an ID that was used for a different request.
@@ -243,7 +243,7 @@ func (s Adjustment) matches(rows []transfer.Transfer) error {
 		sameBucket = sameBucket && (s.Bucket == nil || *s.Bucket == t.Scope().Bucket)
 	}
 	if units != s.Units || !sameBucket {
-		return fmt.Errorf("%w: the id %s belongs to another stock adjustment, of %+d units: choose a new one", transfer.ErrSupplyRefused, s.ID, units)
+		return transfer.RefuseSupply(texts.Say("supply.id_taken", "id", s.ID, "units", fmt.Sprintf("%+d", units)))
 	}
 	return nil
 }

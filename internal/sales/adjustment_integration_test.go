@@ -106,7 +106,7 @@ func TestAdjustmentWithAnOwnStockTable(t *testing.T) {
 	b.exec(`UPDATE shop.stock SET total = 12`)
 	b.wantDoctor(doctor.OK, "12 units (5 added, 3 withdrawn)")
 	b.exec(`DROP VIEW seckill.stock_evidence`)
-	b.wantRefusal(b.request(5), "--total-raised that it is 17")
+	b.wantRefusal(b.request(5), "`--total-raised` that it is 17")
 	_, err := b.Adjustment(t.Context(), s)
 	b.succeeds(err)
 	b.wantUnits(12, 17)

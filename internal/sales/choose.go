@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"strconv"
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -135,12 +135,15 @@ func (m *Manager) unambiguousVersion(ctx context.Context, activityID string, eve
 	}
 	candidates := versionsThatMayBeMeant(scopes, inRedis)
 	if len(candidates) > 1 {
-		return 0, fmt.Errorf("%w: activity %s has no single current version, since %s may be meant", ErrWhichVersion, activityID,
-			strings.ReplaceAll(strings.Trim(fmt.Sprint(candidates), "[]"), " ", " or "))
+		versions := texts.Verbatim(strconv.FormatInt(candidates[0], 10))
+		for _, version := range candidates[1:] {
+			versions = texts.Say("state.or", "first", versions, "second", version)
+		}
+
+		return 0, texts.Refuse(ErrWhichVersion, texts.Say("state.which_version", "activity", activityID, "versions", versions))
 	}
 	if !slices.ContainsFunc(scopes, func(r pgstore.RegisteredScope) bool { return r.Scope.Version == candidates[0] }) {
-		return 0, fmt.Errorf("%w: version %d of activity %s is on sale in Redis and not registered; `reconciler sale import` registers it",
-			ErrWhichVersion, inRedis, activityID)
+		return 0, texts.Refuse(ErrWhichVersion, texts.Say("state.unregistered", "version", inRedis, "activity", activityID))
 	}
 	return candidates[0], nil
 }

@@ -205,9 +205,11 @@ func (s Spec) registration() (reservation.Version, []reservation.Bucket) {
 // ConfigMissingError means that Redis has lost meta or stock of confirmed scopes.
 type ConfigMissingError struct{ Scopes []reservation.Scope }
 
-func (e *ConfigMissingError) Error() string {
-	return fmt.Sprintf("config_missing: Redis has lost meta or stock of %v, which were confirmed before; `%s` rebuilds them",
-		e.Scopes, texts.RebuildCommand(e.Scopes[0].ActivityID))
+func (e *ConfigMissingError) Error() string { return e.Explanation().EN }
+
+// Explanation implements [texts.Explainer].
+func (e *ConfigMissingError) Explanation() texts.Text {
+	return texts.Say("state.lost", "scopes", e.Scopes, "command", texts.RebuildCommand(e.Scopes[0].ActivityID))
 }
 
 // provision writes meta and stock of the buckets that were never confirmed,
@@ -255,7 +257,7 @@ func runProvision(ctx context.Context, batch *lua.Batch, scopes []reservation.Sc
 	for _, scope := range scopes {
 		reply, err := results[scope].Get()
 		if err == nil && reply.Code != lua.ProvisionCreated && reply.Code != lua.ProvisionSame {
-			err = fmt.Errorf("provision %s: Redis says %s: something else created keys of this scope; use a new version, or `reconciler sale import`", scope, reply.Code)
+			err = texts.Refuse(nil, texts.Say("state.foreign_keys", "scope", scope, "code", reply.Code))
 		}
 		errs = append(errs, err)
 	}

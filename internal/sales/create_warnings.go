@@ -1,7 +1,9 @@
 package sales
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -76,25 +78,50 @@ func (m *Manager) checkIDs(ctx context.Context, c *Creation) error {
 		}
 	}
 
-	if ids := readiness.RefusedByGateways(fresh); ids != "" && readiness.GatewaysHaveReported(ctx, m.postgres, m.redis) {
-		return refuse(texts.Say("create.refused_id", "ids", ids))
-	}
-	if ids := readiness.RefusedByGateways(all); ids != "" {
+	if ids := readiness.DottedIDs(all); ids != "" && !readiness.GatewaysAcceptDots(ctx, m.redis) {
 		c.Cautions = append(c.Cautions, texts.Say("list.dotted", "ids", ids))
 	}
 
 	misspelled, _ := m.postgres.Misspellings(ctx, fresh)
-	var why []texts.Text
+
+	var wrong []pgstore.Misspelling
 	for _, id := range fresh {
-		if wrong, found := misspelled[id]; found && len(why) < maxMisspelled {
-			why = appendNew(why, texts.Say("create.misspelled", "typed", wrong.Typed, "row", wrong.InShop))
+		if misspelling, found := misspelled[id]; found {
+			wrong = append(wrong, misspelling)
 		}
 	}
-	if len(why) > 0 {
-		return refuse(append(why, texts.Say("create.misspelled_way"))...)
+
+	return cmp.Or(refuseUnstorable(wrong), refuseMisspelled(wrong))
+}
+
+// refuseUnstorable names the ids of one column that its type cannot hold.
+func refuseUnstorable(wrong []pgstore.Misspelling) error {
+	first := slices.IndexFunc(wrong, func(w pgstore.Misspelling) bool { return w.InShop == "" })
+	if first < 0 {
+		return nil
 	}
 
-	return nil
+	var ids []string
+	for _, w := range wrong {
+		if w.InShop == "" && w.Column == wrong[first].Column {
+			ids = append(ids, w.Typed)
+		}
+	}
+
+	return refuse(texts.Say("create.unstorable", "column", wrong[first].Column, "type", wrong[first].Type, "ids", texts.SomeOf(slices.Compact(ids))))
+}
+
+func refuseMisspelled(wrong []pgstore.Misspelling) error {
+	if len(wrong) == 0 {
+		return nil
+	}
+
+	var why []texts.Text
+	for _, w := range wrong[:min(len(wrong), maxMisspelled)] {
+		why = appendNew(why, texts.Say("create.misspelled", "typed", w.Typed, "row", w.InShop))
+	}
+
+	return refuse(append(why, texts.Say("create.misspelled_way"))...)
 }
 
 // maxMisspelled bounds the ids that one refusal names.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/stores"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -72,8 +73,7 @@ func (m *Manager) restoreCurrent(ctx context.Context, activityID string, resumed
 		if known {
 			return nil
 		}
-		return &StateError{newest.Scope, fmt.Sprintf("may not be the version on sale: Redis has lost the key %s, which may have named version %d. "+
-			"Buyers get SYSTEM_BUSY. Set that key to the version that is on sale, then resume the sale", key, rival)}
+		return &StateError{newest.Scope, texts.Say("state.version_lost", "key", key, "rival", rival)}
 	}
 	if err := m.redis.RaiseVersion(ctx, key, newest.Scope.Version, newest.EndsAt.Add(currentVersionKept)); err != nil {
 		return fmt.Errorf("set the current version of activity %s: %w", activityID, err)

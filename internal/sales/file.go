@@ -73,7 +73,7 @@ func SpecsOfList(list skulist.List, common Spec) ([]Spec, error) {
 		spec.SKUID, spec.Total = item.SKU, item.Units
 		err := spec.Validate()
 		if wrong, ok := errors.AsType[*SpecError](err); ok && wrong.Field == "buckets" { // the one rule that depends on the row
-			err = fmt.Errorf("line %d, SKU %q: %w", item.Line, item.SKU, err)
+			wrong.Why = item.Problem(wrong.Why)
 		}
 		if err != nil {
 			return nil, err

@@ -2,8 +2,8 @@ package sales
 
 import (
 	"context"
-	"fmt"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/transfer"
 )
 
@@ -11,8 +11,7 @@ import (
 // only the journal and the shop's total change.
 func (m *Manager) planRecovery(ctx context.Context, s Adjustment, result Adjusted, books transfer.Books, lost []transfer.Transfer) (Adjusted, error) {
 	if units := transfer.Supplied(lost); units != s.Units {
-		return Adjusted{}, fmt.Errorf("%w: Redis has %d added units that PostgreSQL has no record of, as after a restore: "+
-			"if that stock exists, record it first with --add %[2]d. Otherwise run `reconciler reconcile`, and approve the recount", transfer.ErrSupplyRefused, units)
+		return Adjusted{}, transfer.RefuseSupply(texts.Say("supply.unrecorded", "units", units, "flags", texts.VersionFlags(s.Key)))
 	}
 	for i := range lost {
 		row := &lost[i]

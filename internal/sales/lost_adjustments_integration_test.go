@@ -22,7 +22,7 @@ func TestRepeatingAnAdditionThatARestoreUndidAddsItsUnitsOnce(t *testing.T) {
 			b.exec(`DELETE FROM seckill.stock_supply; UPDATE seckill.scope SET added = 0, withdrawn = 0`)
 			b.exec(`UPDATE shop.stock SET total = $1`, c.totalBefore)
 			b.wantSumFindings("allocation_mismatch")
-			b.wantRefusal(b.request(10), "record it first with --add 8")
+			b.wantRefusal(b.request(10), "--add 8 ")
 			repeat := b.request(8)
 			if c.ownTable {
 				b.adoptStock()

@@ -2,6 +2,7 @@ package sales_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -179,7 +180,7 @@ func TestAVersionThatTheRegistryLacksCanBePaused(t *testing.T) {
 				request.SKUs = []string{b.spec.SKUID}
 			}
 			change, err := b.Pause(t.Context(), request)
-			if err != nil || !strings.Contains(strings.Join(change.Warnings, "\n"), "not registered") {
+			if err != nil || !strings.Contains(fmt.Sprint(change.Warnings), "not registered") {
 				t.Fatalf("warnings %q, %v", change.Warnings, err)
 			}
 
@@ -221,7 +222,7 @@ func TestThePauseOfAnActivityReachesASKUThatTheRegistryLacks(t *testing.T) {
 			}
 
 			change, err := b.Pause(t.Context(), request)
-			warned := strings.Contains(strings.Join(change.Warnings, "\n"), lost.spec.SKUID)
+			warned := strings.Contains(fmt.Sprint(change.Warnings), lost.spec.SKUID)
 			if err != nil || warned != (c.want == lua.StatePaused) {
 				t.Errorf("warnings %q, %v", change.Warnings, err)
 			}

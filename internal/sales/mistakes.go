@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/texts"
@@ -176,12 +179,10 @@ const (
 )
 
 // Warnings lists what is allowed but probably a mistake. It reads only the registry.
-func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]string, error) {
-	var warnings []string
+func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]texts.Text, error) {
+	var warnings []texts.Text
 	for _, s := range specs {
-		for _, w := range s.warnings(time.Now()) {
-			warnings = append(warnings, fmt.Sprintf("%s: %s", s, w))
-		}
+		warnings = append(warnings, s.warnings(time.Now())...)
 	}
 	for _, group := range byActivity(specs) {
 		left, err := m.leftBehind(ctx, group)
@@ -193,64 +194,88 @@ func (m *Manager) Warnings(ctx context.Context, specs []Spec) ([]string, error) 
 	return warnings, nil
 }
 
-func (s Spec) warnings(now time.Time) []string {
-	var out []string
-	warn := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
-	switch {
+func (s Spec) warnings(now time.Time) (warnings []texts.Text) {
+	warn := func(text texts.Text) {
+		warnings = append(warnings, texts.Say("warning.of_sale", "activity", s.ActivityID, "sku", s.SKUID, "text", text))
+	}
+
+	switch retention := config.FormatDuration(s.Retention); {
 	case s.Retention <= reservationTTL:
-		warn("keys are kept for %s after the end, no longer than a reservation lasts (%s): the last reservations of the sale are refused", s.Retention, reservationTTL)
+		warn(texts.Say("warning.no_retention", "retention", retention, "ttl", config.FormatDuration(reservationTTL)))
 	case s.Retention < shortRetention:
-		warn("keys are kept for %s after the end: after a longer outage or backlog, reservations can no longer be repaired", s.Retention)
+		warn(texts.Say("warning.short_retention", "retention", retention))
 	}
+
 	if !s.EndsAt.After(now) {
-		warn("it ended already, at %s: nothing will be sold", s.EndsAt.UTC().Format(time.RFC3339))
+		warn(texts.Say("warning.ended", "at", stamp(s.EndsAt)))
 	}
-	if s.EndsAt.Sub(now) > longSale {
-		warn("it ends in %.0f days: check the year", s.EndsAt.Sub(now).Hours()/24)
+	if left := s.EndsAt.Sub(now); left > longSale {
+		warn(texts.Say("warning.far_end", "days", math.Round(left.Hours()/24)))
 	}
+
 	if s.Total == 0 {
-		warn("it has no units")
+		warn(texts.Say("warning.no_units"))
 	}
 	if s.Buckets > 1 && s.Total/s.Buckets < fewPerBucket {
-		warn("%d units in %d buckets: some buckets sell out long before others, and their users are turned away; use one bucket unless a single Redis master is the measured bottleneck", s.Total, s.Buckets)
+		warn(texts.Say("warning.small_buckets", "units", s.Total, "buckets", s.Buckets))
 	}
 	if s.Buckets > manyBuckets {
-		warn("%d buckets: each is read in every pass; few sales need more than 32", s.Buckets)
+		warn(texts.Say("warning.many_buckets", "buckets", s.Buckets))
 	}
-	return out
+
+	return warnings
 }
 
-// leftBehind warns of SKUs that lack the activity's new version, where gateways will look for
-// them.
-func (m *Manager) leftBehind(ctx context.Context, specs []Spec) ([]string, error) {
+// leftBehind warns of the SKUs that have not ended in an older version, where gateways no longer look for them.
+func (m *Manager) leftBehind(ctx context.Context, specs []Spec) (warnings []texts.Text, _ error) {
 	activity := specs[0].ActivityID
 	registered, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: activity, Live: true})
 	if err != nil {
 		return nil, err
 	}
-	newest := slices.MaxFunc(specs, func(a, b Spec) int { return int(a.Version - b.Version) }).Version
-	has := map[string]bool{}
+
+	newest := slices.MaxFunc(specs, func(a, b Spec) int { return cmp.Compare(a.Version, b.Version) }).Version
+	goesOn := map[string]bool{}
 	for _, s := range specs {
-		has[s.SKUID] = has[s.SKUID] || s.Version == newest
+		goesOn[s.SKUID] = goesOn[s.SKUID] || s.Version == newest
 	}
-	open := map[string]int64{}
+
+	open := map[string]int64{} // the newest version of each SKU that has not ended
 	for _, r := range registered {
-		has[r.Scope.SKUID] = has[r.Scope.SKUID] || r.Scope.Version >= newest
-		if r.State != reservation.ScopeClosed {
+		goesOn[r.Scope.SKUID] = goesOn[r.Scope.SKUID] || r.Scope.Version >= newest
+		if !r.EndedBy(time.Now()) {
 			open[r.Scope.SKUID] = max(open[r.Scope.SKUID], r.Scope.Version)
 		}
 	}
-	var out []string
-	for sku, version := range open {
-		switch {
-		case !has[sku]:
-			out = append(out, fmt.Sprintf("activity %s: SKU %s is open in version %d and has none in %d, where gateways look from now on: `reconciler sale roll` takes all SKUs to one version",
-				activity, sku, version, newest))
-		case version < newest:
-			out = append(out, fmt.Sprintf("activity %s: version %d of SKU %s is still open alongside %d, whose units are not taken from it: close it; to move what is left, use `reconciler sale roll` instead of `sale create`",
-				activity, version, sku, newest))
+
+	for _, version := range slices.Compact(slices.Sorted(maps.Values(open))) {
+		if version < newest {
+			warnings = append(warnings, warnOfOpenVersion(activity, version, newest, open, goesOn)...)
 		}
 	}
-	slices.Sort(out)
-	return out, nil
+
+	return warnings, nil
+}
+
+// warnOfOpenVersion has one warning for the version's SKUs that go on in the newest, and one for the others.
+func warnOfOpenVersion(activity string, version, newest int64, open map[string]int64, goesOn map[string]bool) (warnings []texts.Text) {
+	var doubled, missing []string
+	for _, sku := range slices.Sorted(maps.Keys(open)) {
+		switch {
+		case open[sku] != version:
+		case goesOn[sku]:
+			doubled = append(doubled, sku)
+		default:
+			missing = append(missing, sku)
+		}
+	}
+
+	if len(missing) > 0 {
+		warnings = append(warnings, texts.Say("warning.left_behind", "activity", activity, "skus", texts.SomeOf(missing), "old", version, "next", newest))
+	}
+	if len(doubled) > 0 {
+		warnings = append(warnings, texts.Say("warning.still_open", "activity", activity, "skus", texts.SomeOf(doubled), "old", version, "next", newest))
+	}
+
+	return warnings
 }

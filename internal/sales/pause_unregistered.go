@@ -64,8 +64,8 @@ func (m *Manager) pauseUnregistered(ctx context.Context, r StateRequest, notChos
 	return change, err
 }
 
-func pausedOnlyInRedis(activityID string, version int64) string {
-	return texts.Say("pause.unregistered", "version", version, "activity", activityID).EN
+func pausedOnlyInRedis(activityID string, version int64) texts.Text {
+	return texts.Say("pause.unregistered", "version", version, "activity", activityID)
 }
 
 // pauseLostSKUs extends the pause of an activity to the SKUs that were added to its version just before a PostgreSQL
@@ -86,7 +86,7 @@ func (m *Manager) pauseLostSKUs(ctx context.Context, c Choice, registered Chosen
 
 		sale, err := m.saleInRedis(ctx, id, c.Bucket, stores.NoVersion)
 		if err != nil {
-			return nil, fmt.Errorf("SKU %s is not registered, and may still be selling: %w", id.SKUID, err)
+			return nil, failedHalfway(texts.Say("unfinished.pause", "sku", id.SKUID), err)
 		}
 
 		pausable, _ := Chosen{Sales: []Sale{sale}}.forState(lua.StatePaused, false) // a closed or unopened one sells nothing
@@ -152,7 +152,7 @@ func (m *Manager) skusInRedis(ctx context.Context, activityID string, version in
 		found = slices.DeleteFunc(slices.Collect(maps.Keys(held)), other)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot list the SKUs of version %d in Redis, so name them with --sku: %w", version, err)
+		return nil, fmt.Errorf("%w: %w", texts.Refuse(nil, texts.Say("state.unlisted", "version", version)), err)
 	}
 
 	for _, v := range found {

@@ -138,8 +138,7 @@ func (m *Manager) rebuilding(ctx context.Context, scopes []reservation.Scope) ([
 func refuseRebuilding(buckets []pgstore.RegisteredScope) error {
 	for _, b := range buckets {
 		if b.Rebuilding && b.State != reservation.ScopeClosed && b.RetentionUntil.After(time.Now()) {
-			return &StateError{b.Scope, fmt.Sprintf("is being rebuilt, and may still count sold units as available. "+
-				"If the rebuild was interrupted, continue it with `%s`", texts.RebuildCommand(b.Scope.ActivityID))}
+			return &StateError{b.Scope, texts.Say("state.rebuilding", "command", texts.RebuildCommand(b.Scope.ActivityID))}
 		}
 	}
 	return nil

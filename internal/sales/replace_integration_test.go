@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/dev/devstack/saletest"
-	"github.com/seckill/reconciler/internal/gatewayreport"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -173,27 +172,34 @@ func TestAnIDThatTheShopSpellsDifferentlyIsRefused(t *testing.T) {
 	}
 }
 
-func TestAnIDThatTheGatewayServiceRejectsIsRefusedWhereItRuns(t *testing.T) {
+func TestAnIDThatTheShopsColumnCannotHoldIsRefused(t *testing.T) {
 	t.Parallel()
 
+	const uuid = "3f2b8c1e-7d4a-4e0b-9c55-0a1b2c3d4e5f"
+
+	ids := []string{"17", "-17", "32768", "2147483648", "9223372036854775807", "9223372036854775808", "10002.1", "10002.10", "17.", "1e3", "NaN", "true", "A-17", uuid}
+
 	b := newBench(t)
-	// Other tests' gateways may report to the shared Redis, so the service is retired until after any such report.
-	watch := gatewayreport.Watch{RetiredAt: time.Now().Add(time.Hour)}
-	daemon := saletest.PostgresStore(t, b.owner.Config().ConnString())
-	b.succeeds(daemon.NoteGateways(t.Context(), watch))
+	for _, typ := range []string{"smallint", "integer", "bigint", "numeric", "uuid", "text"} {
+		saletest.Exec(t, b.owner, `DROP VIEW IF EXISTS seckill.stock_evidence;
+			CREATE VIEW seckill.stock_evidence AS SELECT 'other'::text AS activity_id, NULL::`+typ+` AS sku_id, 10 AS free;
+			GRANT SELECT ON seckill.stock_evidence TO seckill_operator`)
 
-	result, err := b.Create(t.Context(), asking(b.list(1, "shoe.42:10", "+1h", "+2h")))
-	if err != nil || len(result.Cautions) != 1 {
-		t.Errorf("without the service: %v, %v; want a warning", result.Cautions, err)
+		for _, id := range ids {
+			var stored string
+			fits := b.owner.QueryRow(t.Context(), `SELECT $1::text::`+typ+`::text`, id).Scan(&stored) == nil && stored == id
+			if id == "NaN" && typ == "numeric" { // an export's empty cell, which no query of the daemon finds
+				fits = false
+			}
+
+			request := asking(b.list(1, id+":10", "+48h", "+50h"))
+			request.DryRun = true
+
+			if _, err := b.Create(t.Context(), request); fits {
+				b.succeeds(err)
+			} else {
+				b.wantRefused(err, "`"+typ+"`", "cannot hold "+id+".")
+			}
+		}
 	}
-
-	b.succeeds(daemon.NoteGateways(t.Context(), gatewayreport.Watch{LastReport: time.Now()}))
-	_, err = b.Create(t.Context(), asking(b.list(1, "shoe.43:10", "+1h", "+2h")))
-	b.wantRefused(err, "nobody could buy shoe.43")
-	_, err = b.Replace(t.Context(), asking(b.list(1, "shoe.42:20", "+1h", "+2h")))
-	b.wantRefused(err, "nobody could buy shoe.42")
-
-	_, err = b.Replace(t.Context(), asking(b.list(1, "shoe-42:10", "+1h", "+2h")))
-	b.succeeds(err)
-	b.wantOffered("shoe-42:10")
 }

@@ -43,6 +43,8 @@ func (m *Manager) planReplacement(ctx context.Context, specs []Spec) (plan repla
 		return plan, fmt.Errorf("activity %s: %w", a.id, pgstore.ErrNotFound)
 	}
 
+	specs = keepingFractions(specs, a.bucketsOf(plan.old))
+
 	if plan.AlreadySo, err = m.isCampaign(ctx, a.bucketsOf(a.current), specs); err != nil {
 		return plan, err
 	}
@@ -269,9 +271,7 @@ func (m *Manager) previewReplacement(ctx context.Context, plan *replacement, a a
 		plan.Offers = append(plan.Offers, offer)
 		plan.mistake(pastEnd(v.EndsAt))
 		plan.slip(lastYearsStart(v.StartsAt, v.EndsAt))
-		for _, warning := range plan.specs[i].warnings(time.Now()) {
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf("%s: %s", v, warning))
-		}
+		plan.Warnings = append(plan.Warnings, plan.specs[i].warnings(time.Now())...)
 	}
 
 	if err := m.checkIDs(ctx, &plan.Creation); err != nil {

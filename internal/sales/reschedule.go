@@ -69,18 +69,24 @@ func EndsOf(plans []Rescheduled) string {
 }
 
 // TimesError says why a version cannot have the times that were asked for.
-type TimesError struct{ Why string }
+type TimesError struct {
+	Field string // "starts" or "ends", if another value there would do
+	Why   texts.Text
+}
 
-func (e *TimesError) Error() string { return e.Why }
+func (e *TimesError) Error() string { return e.Why.EN }
 
-func refuseTimes(format string, args ...any) error { return &TimesError{fmt.Sprintf(format, args...)} }
+// Explanation implements [texts.Explainer].
+func (e *TimesError) Explanation() texts.Text { return e.Why }
+
+func refuseTimes(why texts.Text) error { return &TimesError{Why: why} }
 
 func (t Times) check(ids []reservation.VersionID) error {
 	switch {
 	case len(ids) == 0:
 		return ErrNothingLeft
 	case t.LongerBy < 0, t.LongerBy > 0 && t.Ends != nil:
-		return refuseTimes("give either a new end or a duration to extend the sale by")
+		return &TimesError{"ends", texts.Say("times.either")}
 	}
 	for _, id := range ids {
 		if err := id.Scope(0).Validate(); err != nil { // to the registry an empty id is every one
@@ -121,11 +127,11 @@ func (m *Manager) previewTimes(ctx context.Context, ids []reservation.VersionID,
 		return plans, err
 	}
 	for _, p := range plans {
-		if err := p.validate(purchases[p.After.VersionID], instead); err != nil {
+		if field, why := p.objection(purchases[p.After.VersionID], instead); !why.IsZero() {
 			if len(plans) > 1 {
-				err = fmt.Errorf("SKU %s: %w", p.After.SKUID, err)
+				why = texts.Say("of_sku", "sku", p.After.SKUID, "text", why)
 			}
-			return plans, err
+			return plans, &TimesError{field, why}
 		}
 	}
 	return plans, nil
@@ -153,7 +159,7 @@ func (m *Manager) matchPreview(ctx context.Context, ids []reservation.VersionID,
 	}
 
 	if t.EndsWere != EndsOf(made) {
-		return refuseTimes("the times have moved since the preview, so nothing was changed: review them again")
+		return refuseTimes(texts.Say("times.moved"))
 	}
 	copy(plans, made)
 
@@ -207,17 +213,17 @@ func apart(a, b time.Time) bool { return a.Sub(b).Abs() > time.Minute }
 // reschedulable returns the buckets whose times can move.
 func reschedulable(buckets []pgstore.RegisteredScope, instead alternatives) ([]reservation.Scope, error) {
 	first := buckets[0]
+	id := first.Scope.VersionID()
 	open := slices.DeleteFunc(slices.Clone(buckets), inState(reservation.ScopeClosed))
 	switch {
 	case first.Rolled:
-		return nil, refuseTimes("version %s was rolled: reschedule version %d, which has its units", first.Scope.VersionID(), first.Successor)
+		return nil, refuseTimes(texts.Say("times.rolled", "id", id, "activity", id.ActivityID, "next", first.Successor))
 	case first.Successor != 0:
-		return nil, refuseTimes("version %s is being rolled: finish that with `%s`, or abort it with `reconciler sale roll --activity %s --abort`",
-			first.Scope.VersionID(), first.RollCommand(), first.Scope.ActivityID)
+		return nil, refuseTimes(texts.Say("times.rolling", "id", id, "activity", id.ActivityID, "roll", first.RollCommand()))
 	case len(open) == 0, !first.RetentionUntil.After(time.Now()):
-		return nil, refuseTimes("version %s is permanently closed: `%s` sells what is left of it, or create a new one", first.Scope.VersionID(), instead.roll)
+		return nil, refuseTimes(texts.Say("times.closed", "id", id, "roll", instead.roll))
 	case slices.ContainsFunc(open, func(b pgstore.RegisteredScope) bool { return b.ConfirmedAt.IsZero() }):
-		return nil, refuseTimes("the creation of version %s is unfinished: run that command again first", first.Scope.VersionID())
+		return nil, refuseTimes(texts.Say("times.unfinished", "id", id))
 	default:
 		return pgstore.ScopesOf(open), nil
 	}
@@ -231,37 +237,38 @@ func (m *Manager) purchases(ctx context.Context, scopes []reservation.Scope) (ma
 		case s.Err != nil:
 			return nil, s.Err
 		case !s.Configured():
-			return nil, fmt.Errorf("%w; `reconciler sale close %s` abandons it", &ConfigMissingError{scopes[i : i+1]}, texts.BucketFlags(scopes[i]))
+			abandon := texts.Refuse(nil, texts.Say("state.abandon", "flags", texts.BucketFlags(scopes[i])))
+			return nil, fmt.Errorf("%w; %w", &ConfigMissingError{scopes[i : i+1]}, abandon)
 		case s.State == lua.StateClosed:
-			return nil, &StateError{scopes[i], "is permanently closed in Redis: run `reconciler sale close " + texts.BucketFlags(scopes[i]) + "`, so that the registry has it too"}
+			return nil, &StateError{scopes[i], texts.Say("state.closed_in_redis", "flags", texts.BucketFlags(scopes[i]))}
 		}
 		units[scopes[i].VersionID()] += s.Purchases()
 	}
 	return units, nil
 }
 
-func (p Rescheduled) validate(purchases int64, instead alternatives) error {
+// objection says which of the new times is impossible, and why. It is zero if both are possible.
+func (p Rescheduled) objection(purchases int64, instead alternatives) (field string, why texts.Text) {
 	before, after := p.Before, p.After
-	at := func(t time.Time) string { return t.Format(time.RFC3339) }
 	latest := before.RetentionUntil.Add(-shortRetention)
 	tooLong := after.EndsAt.After(before.EndsAt) && after.EndsAt.After(latest)
+	limit := texts.Say("times.too_late", "latest", stamp(latest), "expiry", stamp(before.RetentionUntil))
 
 	switch {
 	case p.AlreadySo:
-		return nil
+		return "", texts.Text{}
+	case !after.EndsAt.After(after.StartsAt) && after.EndsAt.Equal(before.EndsAt):
+		return "starts", endNotAfterStart(after.StartsAt, after.EndsAt)
 	case !after.EndsAt.After(after.StartsAt):
-		return refuseTimes("the end %s is not after the start %s: check the zones; +1h counts from now, not from the start", at(after.EndsAt), at(after.StartsAt))
+		return "ends", endNotAfterStart(after.StartsAt, after.EndsAt)
 	case tooLong && !p.imported && time.Until(before.StartsAt) > replaceMargin:
-		return refuseTimes("the end can move to %s at most, because the sale's keys expire at %s. Until the campaign starts, you can give it other times with its list: "+
-			"`reconciler sale replace --activity %s --version %d --file FILE --starts START --ends END`", at(latest), at(before.RetentionUntil), before.ActivityID, before.Version)
+		return "ends", texts.Sentences(limit, texts.Say("times.way_replace", "activity", before.ActivityID, "version", before.Version))
 	case tooLong:
-		return refuseTimes("the end can move to %s at most: the sale's keys expire at %s, and its last reservations need a day to be settled. "+
-			"For these times, roll to a new version: `%s`", at(latest), at(before.RetentionUntil), instead.roll)
+		return "ends", texts.Sentences(limit, texts.Say("times.way_roll", "roll", instead.roll))
 	case after.StartsAt.After(before.StartsAt) && purchases > 0: // the start helps to tell the version of an order
-		return refuseTimes("the sale began at %s and has buyers, so its start cannot move later: roll to a new version with `%s`, or run %s and resume it at the new time",
-			at(before.StartsAt), instead.roll, instead.pause)
+		return "starts", texts.Say("times.has_buyers", "starts", stamp(before.StartsAt), "roll", instead.roll, "pause", instead.pause)
 	default:
-		return nil
+		return "", texts.Text{}
 	}
 }
 
@@ -302,7 +309,7 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 		return plans, err
 	}
 	if err := m.writeTimes(ctx, plans, moves); err != nil {
-		return plans, fmt.Errorf("the new times are registered, but buyers may still see the old ones: run the command again without any time: %w", err)
+		return plans, failedHalfway(texts.Say("unfinished.times", "activity", ids[0].ActivityID, "version", ids[0].Version), err)
 	}
 	last := slices.MaxFunc(plans, func(a, b Rescheduled) int { return a.After.EndsAt.Compare(b.After.EndsAt) })
 	if err := m.outliveEnd(ctx, last.After); err != nil {

@@ -484,7 +484,7 @@ func TestWarnings(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return strings.Join(warnings, "\n")
+		return texts.Sentences(warnings...).EN
 	}
 	fine := func(s *sales.Spec) { s.Retention = 7 * 24 * time.Hour }
 	if got := warn(fine); got != "" {
@@ -502,6 +502,18 @@ func TestWarnings(t *testing.T) {
 	} {
 		if got := warn(change); !strings.Contains(got, want) {
 			t.Errorf("got %q, want a warning with %q", got, want)
+		}
+	}
+
+	saletest.Exec(t, b.owner, `UPDATE seckill.scope SET starts_at = now() - interval '2 hours', ends_at = now() - interval '1 hour'`)
+	for _, sku := range []string{b.spec.SKUID, "another"} {
+		secondRound := func(s *sales.Spec) {
+			fine(s)
+			s.Version = 8
+			s.SKUID = sku
+		}
+		if got := warn(secondRound); got != "" {
+			t.Errorf("warned of a version that has ended: %s", got)
 		}
 	}
 }

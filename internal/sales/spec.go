@@ -9,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -78,35 +79,41 @@ func (s Spec) Scopes() []reservation.Scope {
 }
 
 // SpecError says which field of a [Spec] is wrong, by the name that flags, files and forms give it.
-type SpecError struct{ Field, Why string }
+type SpecError struct {
+	Field string
+	Why   texts.Text
+}
 
-func (e *SpecError) Error() string { return e.Field + ": " + e.Why }
+func (e *SpecError) Error() string { return e.Field + ": " + e.Why.EN }
+
+// Explanation implements [texts.Explainer].
+func (e *SpecError) Explanation() texts.Text { return e.Why }
 
 // Validate reports everything that is wrong with the description.
 func (s Spec) Validate() error {
-	var errs []error
-	wrong := func(field, format string, args ...any) {
-		errs = append(errs, &SpecError{field, fmt.Sprintf(format, args...)})
-	}
-	if err := s.ID().Scope(0).Validate(); err != nil {
-		errs = append(errs, err)
-	}
+	errs := []error{s.ID().Scope(0).Validate()}
+	wrong := func(field string, why texts.Text) { errs = append(errs, &SpecError{field, why}) }
+
 	if s.Total < 0 || s.Total >= reservation.MaxNumber {
-		wrong("total", "%d is not in [0, 2^53)", s.Total)
+		wrong("total", texts.Say("spec.total", "units", s.Total))
 	}
 	if s.Buckets < 1 || s.Buckets > redisstore.MaxBuckets {
-		wrong("buckets", "%d is not in [1, %d]", s.Buckets, redisstore.MaxBuckets)
+		wrong("buckets", texts.Say("spec.buckets", "buckets", s.Buckets, "max", redisstore.MaxBuckets))
 	} else if s.Buckets > 1 && s.Total/s.Buckets < MinPerBucket && !s.AllowSmall {
-		wrong("buckets", "%d units in %d buckets leave fewer than %d each, and users of an empty bucket are turned away while others have units: use fewer buckets, or `--allow-small`",
-			s.Total, s.Buckets, MinPerBucket)
+		wrong("buckets", texts.Say("spec.small_buckets", "units", s.Total, "buckets", s.Buckets, "min", MinPerBucket, "fitting", max(s.Total/MinPerBucket, 1)))
 	}
 	if !s.EndsAt.After(s.StartsAt) {
-		wrong("ends", "%s is not after the start %s: check the zones; +1h counts from now, not from the start", s.EndsAt.Format(time.RFC3339), s.StartsAt.Format(time.RFC3339))
+		wrong("ends", endNotAfterStart(s.StartsAt, s.EndsAt))
 	}
 	if s.Retention <= 0 {
-		wrong("retention", "%s is not positive", s.Retention)
+		wrong("retention", texts.Say("spec.retention", "retention", s.Retention))
 	}
+
 	return errors.Join(errs...)
+}
+
+func endNotAfterStart(starts, ends time.Time) texts.Text {
+	return texts.Say("spec.ends", "ends", ends.Format(time.RFC3339), "starts", starts.Format(time.RFC3339))
 }
 
 // Instant is a point in time as operators write it: RFC 3339, `now`, or `+10m`

@@ -26,10 +26,15 @@ var allowed = map[lua.State][]lua.State{
 // StateError means that the state of a scope does not allow what was asked for.
 type StateError struct {
 	Scope reservation.Scope
-	Why   string
+	Why   texts.Text // continues a sentence that starts with the scope
 }
 
-func (e *StateError) Error() string { return fmt.Sprintf("scope %s %s", e.Scope, e.Why) }
+func (e *StateError) Error() string { return e.Explanation().EN }
+
+// Explanation implements [texts.Explainer].
+func (e *StateError) Explanation() texts.Text {
+	return texts.Say("state.of_scope", "scope", e.Scope, "why", e.Why)
+}
 
 // Change moves all of the scopes to a state, or none. Redis changes first, so a resume that the
 // registry has recorded proves that Redis had it. A scope that is CLOSED in the
@@ -129,11 +134,10 @@ func (m *Manager) checkRegistered(ctx context.Context, scopes, lost []reservatio
 	for _, buckets := range versions {
 		chosen := slices.DeleteFunc(slices.Clone(buckets), func(b pgstore.RegisteredScope) bool { return !named[b.Scope] })
 		if i := slices.IndexFunc(chosen, func(b pgstore.RegisteredScope) bool { return isLost[b.Scope] && !opened(b) }); i >= 0 {
-			return nil, &StateError{chosen[i].Scope, "is " + chosen[i].State + " and has no keys in Redis, so there is nothing to pause"}
+			return nil, &StateError{chosen[i].Scope, texts.Say("state.no_keys", "state", chosen[i].State)}
 		}
 		if i := slices.IndexFunc(chosen, inState(reservation.ScopeClosed)); i >= 0 && target != lua.StateClosed {
-			return nil, &StateError{chosen[i].Scope, fmt.Sprintf("was permanently closed and cannot become %s. Redis has lost that, and may sell units "+
-				"that belong to a newer version: run `reconciler sale close %s` again", target, texts.BucketFlags(chosen[i].Scope))}
+			return nil, &StateError{chosen[i].Scope, texts.Say("state.reopened", "target", target, "flags", texts.BucketFlags(chosen[i].Scope))}
 		}
 		if err := refuseRebuilding(chosen); err != nil && target == lua.StateActive {
 			return nil, err
@@ -170,10 +174,9 @@ func movable(scopes []reservation.Scope, snapshots []redisstore.Snapshot, target
 			byState[opposite] = append(byState[opposite], scopes[i])
 		case s.State == target:
 		case s.State == lua.StatePrepared && target == lua.StatePaused:
-			errs = append(errs, &StateError{scopes[i], "is PREPARED and cannot become PAUSED. It sells nothing. If a failover took it back there, " +
-				"run `reconciler sale resume " + texts.BucketFlags(scopes[i]) + "` and pause it at once; it sells in between"})
+			errs = append(errs, &StateError{scopes[i], texts.Say("state.prepared", "flags", texts.BucketFlags(scopes[i]))})
 		case !slices.Contains(allowed[target], s.State):
-			errs = append(errs, &StateError{scopes[i], fmt.Sprintf("is %s and cannot become %s", s.State, target)})
+			errs = append(errs, &StateError{scopes[i], texts.Say("state.not_allowed", "state", s.State, "target", target)})
 		default:
 			byState[s.State] = append(byState[s.State], scopes[i])
 		}
@@ -282,8 +285,7 @@ func (m *Manager) refuseForeignClose(ctx context.Context, scopes []reservation.S
 		return err
 	}
 	if objection := notes.Objection(); objection != "" {
-		return fmt.Errorf("%w: %s. The sale may be another environment's, and closing would permanently end it for its buyers, so nothing was changed. "+
-			"Correct postgres.url, or pause the sale; to close it anyway, repeat your `sale close` command with --force", pgauthority.ErrOtherServer, objection)
+		return fmt.Errorf("%w: %w: %s", texts.Refuse(nil, texts.Say("state.foreign")), pgauthority.ErrOtherServer, objection)
 	}
 	return nil
 }
@@ -327,7 +329,7 @@ func (m *Manager) closeScopes(ctx context.Context, scopes []reservation.Scope, a
 			return nil, err
 		}
 		if registered.ConfirmedAt.IsZero() {
-			return nil, &StateError{scope, "was never confirmed: there is nothing to close; run `reconciler sale create` again"}
+			return nil, &StateError{scope, texts.Say("state.unconfirmed")}
 		}
 	}
 	if len(there) > 0 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -143,8 +144,21 @@ type SupplyRequest struct {
 // ErrSupplyRefused means that a stock adjustment was not begun. The error around it says why.
 var ErrSupplyRefused = errors.New("the stock was not changed")
 
-func refuseAdjustment(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrSupplyRefused, fmt.Sprintf(format, args...))
+// RefuseSupply returns an [ErrSupplyRefused] that says why.
+func RefuseSupply(why texts.Text) error { return RefuseSupplyAs(ErrSupplyRefused, why) }
+
+// RefuseSupplyAs is [RefuseSupply] for a kind of error that wraps [ErrSupplyRefused].
+func RefuseSupplyAs(kind error, why texts.Text) error {
+	return texts.Refuse(kind, texts.Say("supply.refused", "why", why))
+}
+
+// flags select the request's version or bucket in a command.
+func (r SupplyRequest) flags() string {
+	if r.Bucket != nil {
+		return texts.BucketFlags(r.Key.Scope(*r.Bucket))
+	}
+
+	return texts.VersionFlags(r.Key)
 }
 
 // ProposeSupply returns the journal rows of a stock adjustment, for each bucket that takes part.
@@ -204,14 +218,11 @@ func (r SupplyRequest) rows(scopes []reservation.Scope, shares []int64) (rows []
 	return rows
 }
 
-// mendTheSum is the advice for buckets that do not add up. Accepting that ends its task, but corrects no number.
-const mendTheSum = "run `reconciler reconcile` first. If the difference is accepted, this version's stock stays as it is: close the sale, and sell more under a new version"
-
 func (b Books) checkSum() error {
 	if err := b.Check(); err != nil || b.Difference() == 0 {
 		return err
 	}
-	return refuseAdjustment("the buckets have %d units and should have %d: "+mendTheSum, b.Initial(), b.Initial()-b.Difference())
+	return RefuseSupply(texts.Say("supply.wrong_sum", "units", b.Initial(), "expected", b.Initial()-b.Difference(), "advice", texts.Say("supply.mend_the_sum")))
 }
 
 // check returns the buckets that take part, unless the books forbid the request.
@@ -220,7 +231,7 @@ func (r SupplyRequest) check(b Books) ([]reservation.Scope, error) {
 		return nil, err
 	}
 	if r.Units == 0 || r.Units <= -reservation.MaxNumber || r.Units >= reservation.MaxNumber-b.Version.Total() {
-		return nil, refuseAdjustment("give at least 1 unit, and keep the total below 2^53")
+		return nil, RefuseSupply(texts.Say("supply.units"))
 	}
 	return r.scopes(b)
 }
@@ -228,25 +239,25 @@ func (r SupplyRequest) check(b Books) ([]reservation.Scope, error) {
 // scopes returns the buckets that take part, the emptiest first.
 func (r SupplyRequest) scopes(b Books) ([]reservation.Scope, error) {
 	var scopes []reservation.Scope
-	obstacle := fmt.Sprintf("the version has only the buckets 0 to %d", b.Version.Count-1)
+	obstacle := texts.Say("supply.no_bucket", "last", b.Version.Count-1)
 	for _, bucket := range b.Version.Buckets {
 		_, rows := b.bucket(bucket.ID)
 		switch state := b.Buckets[bucket.ID].State; {
 		case r.Bucket != nil && *r.Bucket != bucket.ID:
 		case bucket.Held:
-			obstacle = fmt.Sprintf("bucket %d is on hold: see `reconciler sale list`", bucket.ID)
+			obstacle = texts.Say("supply.held", "bucket", bucket.ID, "flags", r.flags())
 		case !takesPart(bucket.State, false):
-			obstacle = fmt.Sprintf("bucket %d is %s, and must be ACTIVE or PAUSED", bucket.ID, bucket.State)
+			obstacle = texts.Say("supply.not_open", "bucket", bucket.ID, "state", bucket.State)
 		case !takesPart(state, false):
-			obstacle = fmt.Sprintf("bucket %d is %s in Redis, and must be ACTIVE or PAUSED", bucket.ID, state)
+			obstacle = texts.Say("supply.not_open_in_redis", "bucket", bucket.ID, "state", state)
 		case rows >= MostPerBucket:
-			obstacle = fmt.Sprintf("bucket %d has reached the limit of %d transfers and stock adjustments: `reconciler sale roll --activity %s` resets the count", bucket.ID, MostPerBucket, r.Key.ActivityID)
+			obstacle = texts.Say("supply.too_many", "bucket", bucket.ID, "max", MostPerBucket, "activity", r.Key.ActivityID)
 		default:
 			scopes = append(scopes, r.Key.Scope(bucket.ID))
 		}
 	}
 	if len(scopes) == 0 {
-		return nil, refuseAdjustment("%s", obstacle)
+		return nil, RefuseSupply(obstacle)
 	}
 	slices.SortStableFunc(scopes, func(x, y reservation.Scope) int {
 		return cmp.Compare(b.Buckets[x.Bucket].Available, b.Buckets[y.Bucket].Available)
@@ -264,8 +275,16 @@ func (p *Planner) refuseAfterEnd(ctx context.Context, b Books, scopes []reservat
 			return d.Err
 		}
 	}
-	return refuseAdjustment("the sale has ended, so nobody could buy the units: first give it a new end with `reconciler sale reschedule --activity %s --sku %s --version %d --ends TIME`",
-		scopes[0].ActivityID, scopes[0].SKUID, scopes[0].Version)
+	return RefuseSupply(texts.Say("supply.ended", "flags", texts.VersionFlags(scopes[0].VersionID())))
+}
+
+// refuseWithdrawal offers to withdraw the units that are possible, if there are any.
+func (r SupplyRequest) refuseWithdrawal(why texts.Text, spare int64) error {
+	if possible := spare + r.FromWithheld; possible > 0 {
+		why = texts.Sentences(why, texts.Say("supply.way_withdraw", "flags", r.flags(), "units", possible))
+	}
+
+	return RefuseSupply(why)
 }
 
 // withdrawable divides a withdrawal's available units among the scopes, sparing those that their orders may need.
@@ -285,11 +304,11 @@ func (p *Planner) withdrawable(ctx context.Context, b Books, scopes []reservatio
 	}
 	switch {
 	case units > allAvailable && r.FromWithheld > 0:
-		return nil, refuseAdjustment("only %d units are available and %d withheld, not %d", allAvailable, r.FromWithheld, -r.Units)
+		return nil, r.refuseWithdrawal(texts.Say("supply.few_with_withheld", "available", allAvailable, "withheld", r.FromWithheld, "units", -r.Units), allSpare)
 	case units > allAvailable:
-		return nil, refuseAdjustment("only %d units are available, not %d", allAvailable, units)
+		return nil, r.refuseWithdrawal(texts.Say("supply.few_available", "available", allAvailable, "units", units), allSpare)
 	case units > allSpare:
-		return nil, refuseAdjustment("only %d units can be spared, because orders whose reservations are lost may need the others: run `reconciler reconcile --repair` first", allSpare)
+		return nil, r.refuseWithdrawal(texts.Say("supply.few_spare", "spare", allSpare), allSpare)
 	}
 	return takeFromFullest(spare, allSpare-units), nil
 }

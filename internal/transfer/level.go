@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -43,7 +44,7 @@ func (b Books) CheckLevel() error {
 		return err
 	}
 	if len(b.Adjustable()) == 0 {
-		return refuseAdjustment("every bucket is closed, damaged or on hold: see `reconciler sale list`")
+		return RefuseSupply(texts.Say("supply.no_open_bucket"))
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -166,7 +167,7 @@ func (r Request) check(b Books, fillsDeficit bool) error {
 		return err
 	}
 	if b.Difference() != 0 {
-		return r.refuse("%v: %d units, %+d in transit, %d allocated; "+mendTheSum,
+		return r.refuse("%v: %d units, %+d in transit, %d allocated; "+texts.Say("supply.mend_the_sum").EN,
 			errSum, b.Initial(), b.InTransit(), b.Version.Total())
 	}
 	return nil

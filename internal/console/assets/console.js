@@ -30,7 +30,7 @@
   document.addEventListener("click", (event) => {
     if (!event.target.matches(".picked button")) return;
     const [typed, picker] = event.target.parentElement.querySelectorAll("input");
-    picker.value = typed.value.trim().replace(" ", "T").slice(0, 16);
+    picker.value = typed.value.trim().replace(/\b\d\b/g, two).replaceAll("/", "-").replace(" ", "T").slice(0, 16);
     picker.showPicker();
   });
   document.addEventListener("input", ({ target }) => {

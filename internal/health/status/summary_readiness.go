@@ -176,7 +176,7 @@ func (f *facts) nothingOnSale() texts.Text {
 		return texts.Say("selling.none")
 	}
 
-	return texts.Say("selling.soon", "time", Duration(f.upcoming[0].StartsAt.Sub(f.now)))
+	return texts.Say("selling.soon", "time", timeAhead(f.upcoming[0].StartsAt.Sub(f.now)))
 }
 
 // Duration rounds down to seconds, minutes or hours, with the precision of the console's tables.

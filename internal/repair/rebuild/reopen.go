@@ -24,9 +24,7 @@ func (r *run) reopen(ctx context.Context) error {
 		return err
 	}
 
-	for _, warning := range r.sales.AwaitDurability(ctx, ended) {
-		r.plan.Notes = append(r.plan.Notes, texts.Verbatim(warning))
-	}
+	r.plan.Notes = append(r.plan.Notes, r.sales.AwaitDurability(ctx, ended)...)
 
 	for _, v := range r.plan.with(Blocked) {
 		if err := r.keepPaused(ctx, v); err != nil {
@@ -85,7 +83,7 @@ func (r *run) followShop(ctx context.Context) {
 func (r *run) complete(ctx context.Context, scopes []reservation.Scope) error {
 	err := r.sales.Complete(ctx, scopes)
 	if undecided, is := errors.AsType[*sales.StateError](err); is {
-		r.plan.Notes = append(r.plan.Notes, texts.Verbatim(undecided.Error()))
+		r.plan.Notes = append(r.plan.Notes, undecided.Explanation())
 		return nil
 	}
 	return err

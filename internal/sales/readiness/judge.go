@@ -5,6 +5,7 @@ package readiness
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
@@ -153,7 +154,7 @@ func (k Stock) judgeRows(sales []Sale) (all []Finding) {
 			short.figures = fmt.Sprintf(" (%d < %d)", free, s.units)
 			all = append(all, short)
 		case found, s.planned && k.reference: // the creation adds the row to shop.stock
-		case k.misspelled[s.VersionID].Typed != "":
+		case k.misspelled[s.VersionID].InShop != "":
 			wrong := k.misspelled[s.VersionID]
 			step := texts.Say("ready.misspelled_step", "row", wrong.InShop, "flags", texts.VersionFlags(s.VersionID))
 			all = append(all, s.finding(StockRow, NotReady, texts.Say("ready.misspelled", "typed", wrong.Typed, "row", wrong.InShop), step))
@@ -244,26 +245,25 @@ func (s *Services) judgeIDs(sales []Sale) []Finding {
 		versions[i] = sale.VersionID
 	}
 
-	ids := RefusedByGateways(versions)
-	if ids == "" || !s.usesGateways || !s.gatewaysEverReported {
+	ids := DottedIDs(versions)
+	if ids == "" || len(s.rejectingDots) == 0 {
 		return nil
 	}
 
-	return failed(Gateway, texts.Say("ready.refused_id", "ids", ids), texts.Say("ready.refused_id_step"))
+	return failed(Gateway, texts.Say("ready.refused_id", "ids", ids), texts.Say("ready.refused_id_step", "gateways", texts.SomeOf(s.rejectingDots)))
 }
 
-// RefusedByGateways lists the ids that the data contract allows, but that the gateway service, reserve.lua and the
-// clients reject. It is empty if there are none.
-func RefusedByGateways(versions []reservation.VersionID) string {
-	var refused []string
+// DottedIDs lists the activity and SKU ids that gateways of releases before 0.13.0 reject. It is empty if there are none.
+func DottedIDs(versions []reservation.VersionID) string {
+	var dotted []string
 	for _, v := range versions {
 		for _, id := range []string{v.ActivityID, v.SKUID} {
-			if reservation.ValidateID(id) != nil {
-				refused = append(refused, id)
+			if strings.Contains(id, ".") {
+				dotted = append(dotted, id)
 			}
 		}
 	}
-	slices.Sort(refused)
+	slices.Sort(dotted)
 
-	return texts.SomeOf(slices.Compact(refused))
+	return texts.SomeOf(slices.Compact(dotted))
 }

@@ -102,11 +102,22 @@ func TestJudge(t *testing.T) {
 			s.stock = Stock{}
 			s.buckets[0].Scope.ActivityID = "11.11"
 		}},
-		{"a dot, and the gateway service", "not_ready stock_row gateway", func(s *shop) {
+		{"a dot, and an older gateway", "not_ready stock_row gateway", func(s *shop) {
 			s.stock = Stock{}
 			s.buckets[0].Scope.ActivityID = "11.11"
 			s.services.usesGateways = true
+			s.services.gatewaysReporting = 2
+			s.services.rejectingDots = []string{"old:8080"}
+		}},
+		{"a dot, and only current gateways", "ready stock_row", func(s *shop) {
+			s.stock = Stock{}
+			s.buckets[0].Scope.SKUID = "SW10002.1"
+			s.services.usesGateways = true
+			s.services.gatewaysReporting = 2
+		}},
+		{"no dot, and an older gateway", "ready", func(s *shop) {
 			s.services.gatewaysReporting = 1
+			s.services.rejectingDots = []string{"old:8080"}
 		}},
 		{"one unit short", "not_ready free_units", func(s *shop) { s.showRow(9, 1) }},
 		{"withheld unasked", "not_ready free_units", func(s *shop) { s.withhold(1) }},

@@ -79,6 +79,7 @@ type Services struct {
 	usesGateways         bool // or may
 	gatewaysEverReported bool
 	gatewaysReporting    int
+	rejectingDots        []string // the reporting gateways of older releases
 	gatewaysErr          error
 }
 
@@ -122,17 +123,19 @@ func (s *Services) readGateways(ctx context.Context, from Sources) {
 		reading, redisErr = from.Redis.GatewayReports(ctx)
 	}
 	watch.Saw(time.Now(), reading)
+	fleet := reading.Assess(gatewayreport.MessagesOf(from.Config.RocketMQ), nil)
 
 	s.usesGateways = err != nil || watch.ExpectsReports()
 	s.gatewaysEverReported = !watch.LastReport.IsZero()
-	s.gatewaysReporting = reading.Assess(gatewayreport.MessagesOf(from.Config.RocketMQ), nil).Reporting()
+	s.gatewaysReporting = fleet.Reporting()
+	s.rejectingDots = fleet.RejectingDots()
 	s.gatewaysErr = cmp.Or(err, redisErr)
 }
 
-// GatewaysHaveReported reports whether the shop is known to sell through the gateway service.
-func GatewaysHaveReported(ctx context.Context, postgres *pgstore.Store, redis *redisstore.Store) bool {
-	var s Services
-	s.readGateways(ctx, Sources{Postgres: postgres, Redis: redis})
+// GatewaysAcceptDots reports whether instances of the gateway service report, and all of them accept ids with dots.
+func GatewaysAcceptDots(ctx context.Context, redis *redisstore.Store) bool {
+	reading, err := redis.GatewayReports(ctx)
+	fleet := reading.Assess(nil, nil)
 
-	return s.usesGateways && s.gatewaysEverReported
+	return err == nil && fleet.Reporting() > 0 && len(fleet.RejectingDots()) == 0
 }

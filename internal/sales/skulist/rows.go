@@ -151,7 +151,7 @@ func (c *collector) report(r row, e entry, problem texts.Text) {
 	switch {
 	case problem.IsZero():
 	case e.sku == "":
-		c.problems = append(c.problems, texts.Say("list.row_without_sku", "line", r.line, "text", quote(strings.Join(r.filled(), " ")), "why", problem))
+		c.problems = append(c.problems, lineProblem(r.line, strings.Join(r.filled(), " "), problem))
 	default:
 		c.problems = append(c.problems, rowProblem(r.line, e.sku, problem))
 	}

@@ -18,7 +18,7 @@ const maxProblems = 10
 
 // Item is one SKU of a list.
 type Item struct {
-	Line     int
+	Line     int // 0 unless the list is a text of several lines
 	SKU      string
 	Units    int64
 	HasUnits bool // false if the row leaves its units to a default
@@ -73,8 +73,24 @@ func (e *Error) Error() string {
 
 func refuse(problems ...texts.Text) error { return &Error{Problems: problems} }
 
+// Problem says what is wrong with the item, and where the item is.
+func (i Item) Problem(why texts.Text) texts.Text { return rowProblem(i.Line, i.SKU, why) }
+
 func rowProblem(line int, sku string, why texts.Text) texts.Text {
+	if line == 0 {
+		return texts.Say("of_sku", "sku", quote(sku), "text", why)
+	}
+
 	return texts.Say("list.row", "line", line, "sku", quote(sku), "why", why)
+}
+
+// lineProblem is [rowProblem] for a line whose SKU is unknown.
+func lineProblem(line int, text string, why texts.Text) texts.Text {
+	if line == 0 {
+		return texts.Say("labelled", "label", quote(text), "text", why)
+	}
+
+	return texts.Say("list.row_without_sku", "line", line, "text", quote(text), "why", why)
 }
 
 // quote shortens a cell and escapes its control characters.
@@ -88,7 +104,7 @@ func Read(r io.Reader, encoding Encoding, choice Choice) (List, error) {
 	}
 	// A single id is literal, so that API clients can create a SKU named "sku" or "total".
 	if id := strings.Trim(text, " "); validSKU(id) {
-		return List{Items: []Item{{Line: 1, SKU: id}}, Source: text}, nil
+		return List{Items: []Item{{SKU: id}}, Source: text}, nil
 	}
 	t, err := parseTable(text, choice)
 	if err != nil {
@@ -107,15 +123,24 @@ func (l *List) FillUnits(fallback *int64) error {
 			continue
 		}
 		if fallback == nil {
-			return refuse(rowProblem(item.Line, item.SKU, texts.Say("list.no_units")))
+			return refuse(item.Problem(texts.Say("list.no_units")))
 		}
 		l.Items[i].Units = *fallback
 		filled = append(filled, item)
 	}
 	if len(filled) > 0 && len(filled) < len(l.Items) { // a cell may have been forgotten
-		l.Notes = append(l.Notes, texts.Say("list.default_used", "n", len(filled), "units", *fallback, "sku", filled[0].SKU, "line", filled[0].Line))
+		l.Notes = append(l.Notes, defaultUsed(filled, *fallback))
 	}
 	return nil
+}
+
+func defaultUsed(filled []Item, units int64) texts.Text {
+	first := filled[0]
+	if first.Line == 0 {
+		return texts.Say("list.default_used_unnumbered", "n", len(filled), "units", units, "sku", first.SKU)
+	}
+
+	return texts.Say("list.default_used", "n", len(filled), "units", units, "sku", first.SKU, "line", first.Line)
 }
 
 // Text formats the list so that [Read] returns the same SKUs and units.

@@ -76,10 +76,22 @@ func readRows(text string, delimiter rune) ([]row, error) {
 	if errors.Is(err, csv.ErrBareQuote) { // the clipboard does not escape a name such as: 27" monitor
 		rows, err = readCSV(text, delimiter, true)
 	}
+
+	// A single line, such as a typed id, has no number to look for.
+	numbered := strings.Contains(strings.TrimSpace(text), "\n")
+	if !numbered && len(rows) > 0 {
+		rows[0].line = 0
+	}
+
 	if syntax, ok := errors.AsType[*csv.ParseError](err); ok {
 		line := strings.Split(text, "\n")[syntax.StartLine-1]
-		return rows, refuse(texts.Say("list.quotes", "line", syntax.StartLine, "text", quote(line)))
+		if !numbered {
+			syntax.StartLine = 0
+		}
+
+		return rows, refuse(lineProblem(syntax.StartLine, line, texts.Say("list.quotes")))
 	}
+
 	return rows, err
 }
 

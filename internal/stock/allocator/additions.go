@@ -5,13 +5,15 @@ import (
 	"fmt"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile/stockcount"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // CheckAddition refuses to add units that the shop's table lacks. totalRaised is an operator's word, for a version that the stock
 // view does not show. shop.stock needs no check, because the addition raises its total.
-func (al *Allocator) CheckAddition(ctx context.Context, o stockcount.Offer, units int64, totalRaised bool) error {
+func (al *Allocator) CheckAddition(ctx context.Context, v reservation.VersionID, o stockcount.Offer, units int64, totalRaised bool) error {
 	if reference, err := al.postgres.HasReferenceStock(ctx); err != nil || reference {
 		return err
 	}
@@ -20,29 +22,24 @@ func (al *Allocator) CheckAddition(ctx context.Context, o stockcount.Offer, unit
 	case o.Row == nil && totalRaised:
 		return nil
 	case o.Row == nil && o.Unread == nil:
-		return fmt.Errorf("%w: seckill.stock_evidence does not show this version, so confirm with --total-raised that it is %d",
-			pgstore.ErrTotalNotRaised, o.Quota+units)
+		return transfer.RefuseSupplyAs(pgstore.ErrTotalNotRaised, texts.Say("supply.raise_total", "total", o.Quota+units))
 	case o.Row != nil && o.Addable(al.resells()) >= units:
 		return nil
 	case o.Unread != nil: // an incomplete count errs toward fewer units, so the table may not be to blame
-		return fmt.Errorf("%w: %w", transfer.ErrSupplyRefused, o.Check())
+		return fmt.Errorf("%w: %w", transfer.RefuseSupply(texts.Say("supply.uncounted")), o.Check())
 	default:
-		return tooFewFreeError{free: o.Free(), requested: units, fitting: o.Addable(al.resells())}
+		return tooFewFree(v, o.Free(), units, o.Addable(al.resells()))
 	}
 }
 
-// tooFewFreeError is [pgstore.ErrTotalNotRaised] for a row that lacks free units, whatever its total.
-type tooFewFreeError struct{ free, requested, fitting int64 }
-
-func (e tooFewFreeError) Error() string {
-	fits := "no unit can be added"
-	if e.fitting > 0 {
-		fits = fmt.Sprintf("at most --add %d fits", e.fitting)
+// tooFewFree is [pgstore.ErrTotalNotRaised] for a row that lacks free units, whatever its total.
+func tooFewFree(v reservation.VersionID, free, requested, fitting int64) error {
+	fits := texts.Say("supply.none_fits")
+	if fitting > 0 {
+		fits = texts.Say("supply.some_fit", "units", fitting, "flags", texts.VersionFlags(v))
 	}
 
-	return fmt.Sprintf("%v: your table has %d free, which is %d too few for this addition and the sale's unsold units: "+
-		"first raise the sale's quota, if your stock view reads one, and enter any goods that have arrived; as the table stands, %s",
-		transfer.ErrSupplyRefused, e.free, e.requested-e.fitting, fits)
-}
+	why := texts.Say("supply.few_free", "free", free, "lacking", requested-fitting)
 
-func (tooFewFreeError) Unwrap() error { return pgstore.ErrTotalNotRaised }
+	return transfer.RefuseSupplyAs(pgstore.ErrTotalNotRaised, texts.Sentences(why, fits))
+}

@@ -2,7 +2,6 @@ package allocator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/rules/purchase"
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
@@ -166,15 +166,12 @@ func (rd *Reader) shortBuckets(ctx context.Context, v reservation.VersionID, o s
 	return short, err
 }
 
-// ErrNotLive means that a version has no books.
-var ErrNotLive = errors.New("is not registered, or its retention is over: see `reconciler sale list`")
-
-// NotLive is the [ErrNotLive] of a version.
+// NotLive refuses a version that has no books.
 func NotLive(v reservation.VersionID) error {
-	return fmt.Errorf("%w: version %s %w", transfer.ErrSupplyRefused, v, ErrNotLive)
+	return transfer.RefuseSupply(texts.Say("supply.not_live", "id", v))
 }
 
-// Books reads a version's journal, stocks and markers. Without the version, it refuses with [ErrNotLive].
+// Books reads a version's journal, stocks and markers. Without the version, it refuses with [NotLive].
 func (rd *Reader) Books(ctx context.Context, v reservation.VersionID) (transfer.Books, error) {
 	all, err := rd.LiveBooks(ctx, []reservation.VersionID{v})
 	books, live := all[v]

@@ -29,7 +29,7 @@ func TestTheCurrentRoundsRestockCoversNoAddition(t *testing.T) {
 
 				count, err := s.allocator().Count(s.t.Context(), books)
 				s.must(err)
-				return s.allocator().CheckAddition(t.Context(), count.Offer, units, false)
+				return s.allocator().CheckAddition(t.Context(), s.scope.VersionID(), count.Offer, units, false)
 			}
 
 			s.must(add(1))

@@ -554,6 +554,18 @@ do_unhold:
 do_waiting:
   en: Overview
   zh: 总览
+do_withdraw:
+  en: 'Withdraw stock…'
+  zh: '撤回库存…'
+flag_longer_by:
+  en: 'the field "Extend by"'
+  zh: '“延长时长”'
+flag_sku:
+  en: 'the tick boxes on the activity''s page'
+  zh: '活动页面上的勾选框'
+flag_total_raised:
+  en: 'the button below'
+  zh: '下方的按钮'
 done_already:
   en: 'It was already so: nothing has changed for buyers.'
   zh: '原本就是如此：对用户没有任何变化。'
@@ -859,6 +871,9 @@ label_longer_by:
 label_reason:
   en: Reason, for the audit trail
   zh: 理由（写入审计记录）
+label_retention:
+  en: 'Retention of the sale''s data in Redis after the end'
+  zh: '结束后秒杀数据在 Redis 中的保留期'
 label_sku:
   en: 'SKUs: one per line, optionally with units, or cells pasted from a spreadsheet'
   zh: SKU：每行一个，可带数量；也可直接粘贴表格中的单元格
@@ -1366,9 +1381,6 @@ off_sale:
 refused_rebuilding:
   en: Another rebuild of this activity is running. Wait for it to finish.
   zh: 该活动的另一次重建正在进行，请等待其结束。
-refused_lost:
-  en: Redis has lost this bucket. Its task says what to do.
-  zh: Redis 已丢失该库存桶，处理办法见对应任务。
 refused_missing:
   en: The address may be mistyped, or the record is old and was deleted.
   zh: 地址可能有误，或记录已过期被清理。
@@ -1429,9 +1441,6 @@ refused_single:
 refused_state:
   en: That is not possible in the current state. Reload the page to see the latest state.
   zh: 当前状态不允许此操作，请刷新页面查看。
-refused_supply:
-  en: The stock was not changed. Check that the sale is running and not on hold, that enough units are available, and that the daemon's login has `seckill_operator`.
-  zh: 库存未调整。请确认秒杀正在进行且未暂停自动修复、可用库存足够，并且守护进程的数据库账号具有 `seckill_operator` 角色。
 refused_supply_unknown:
   en: 'The stock may or may not have changed. Resubmit the form below: it adjusts the stock only once. Do not start a new form, which could adjust it twice.'
   zh: 无法确定库存是否已调整。请再次提交下方表单，库存只会调整一次。请勿另填新表单，否则可能重复调整。
@@ -1444,24 +1453,21 @@ refused_period:
 refused_time:
   en: Invalid time format. Nothing was changed.
   zh: 时间无法识别，未做任何更改。
-refused_times:
-  en: 'The schedule was not changed. The end must be after the start and at least a day before the keys expire; for a later date, replace the campaign before it starts. A sale with buyers cannot be postponed, and a closed or rolled sale cannot be rescheduled. If somebody has moved the times since your preview, preview again.'
-  zh: '时间未修改。结束时间必须晚于开始时间，并且比数据过期至少早一天；如需更晚的日期，请在开始前替换活动清单。已有用户的秒杀不能推迟开始；已关闭或已换版的秒杀不能调整。如果预览后时间已被他人修改，请重新预览。'
 refused_token:
   en: Invalid token.
   zh: 令牌错误。
-refused_total:
-  en: First raise the total in your shop's stock table. Otherwise buyers would get a reservation and no order.
-  zh: 请先调高商城库存表中的总量，否则用户抢到后也无法成单。
 refused_unfinished:
   en: The change is recorded, and the daemon will finish it. Do not enter it again.
   zh: 调整已记录，守护进程会继续完成，请勿重复录入。
 refused_units:
   en: Enter a whole number above 0 in plain digits, such as 10000.
   zh: 请输入大于 0 的整数，只用数字，例如 10000。
-refused_version:
-  en: The version is ambiguous. Open the activity's page and choose one.
-  zh: 无法确定是哪个版本。请打开活动页面选择版本。
+refused_uncountable:
+  en: 'Nothing was changed, because a bucket of this sale is missing or damaged in Redis. Follow its task first: `reconciler task list`'
+  zh: '未作任何修改，因为该秒杀的某个库存桶在 Redis 中缺失或已损坏。请先处理对应的任务：`reconciler task list`'
+refused_none_lost:
+  en: 'Nothing was closed, because Redis has lost none of these buckets.'
+  zh: '未关闭任何内容，因为 Redis 没有丢失这些库存桶。'
 reject:
   en: Reject
   zh: 拒绝
@@ -1858,6 +1864,9 @@ tasks_note:
 technical:
   en: Technical detail
   zh: 技术细节（英文原文）
+on_command_line:
+  en: 'With the command line'
+  zh: '使用命令行的办法'
 ticked_or_all:
   en: Applies to the selected SKUs, or to all {n} if none is selected. You will see a preview first.
   zh: 作用于勾选的 SKU；未勾选时作用于全部 {n} 个。会先显示预览。
@@ -1976,6 +1985,12 @@ unit_min:
 unit_s:
   en: s
   zh: 秒
+upload_copied:
+  en: 'The file is no longer attached. Its content is now in the SKU list below, so you need not choose the file again.'
+  zh: '文件已不在表单中，其内容已填入下方的 SKU 清单，无需重新选择文件。'
+upload_dropped:
+  en: 'The file is no longer attached. Choose the file again before you preview.'
+  zh: '文件已不在表单中。请重新选择文件后再预览。'
 units:
   en: Units
   zh: 件数
@@ -2061,6 +2076,9 @@ wrong_encoding:
 wrong_ends:
   en: 'Pick or enter a date and time after the start: `2026-11-11 22:00`.'
   zh: 请选择或填写晚于开始时间的日期和时刻：`2026-11-11 22:00`。
+wrong_explained:
+  en: 'Correct this field as the message above says.'
+  zh: '请按上方的提示更正此项。'
 wrong_file:
   en: Correct the file and choose it again. The limit is 1,000 SKUs.
   zh: 请更正文件后重新选择。最多 1,000 个 SKU。
@@ -2070,6 +2088,9 @@ wrong_longer_by:
 wrong_reason:
   en: Enter a reason, up to 10,000 characters.
   zh: 请写明理由，不超过 10,000 个字符。
+wrong_retention:
+  en: 'Enter a duration with a unit, such as `168h` for 7 days.'
+  zh: '请填写带单位的时长，如 7 天写作 `168h`。'
 wrong_sku:
   en: 'List each SKU once, one per line: `88001`, or `88001 500` with its units. The limit is 1,000 SKUs.'
   zh: 每个 SKU 写一次，单独一行：`88001`，或带数量 `88001 500`。最多 1,000 个。

@@ -183,6 +183,15 @@ span.minutes:
 span.hours:
   en: '{n} hours'
   zh: '{n} 小时'
+span.hours_minutes:
+  en: '{hours} h {minutes} min'
+  zh: '{hours} 小时 {minutes} 分钟'
+span.days:
+  en: '{n} days'
+  zh: '{n} 天'
+span.days_hours:
+  en: '{days} days {hours} h'
+  zh: '{days} 天 {hours} 小时'
 wait.buyers:
   en: '{n} buyers have waited up to {time} for their order'
   one: 1 buyer has waited {time} for an order
@@ -965,11 +974,11 @@ ready.gateways_unread:
   en: The gateways are unchecked, because their reports cannot be read
   zh: 网关未检查：无法读取网关的上报
 ready.refused_id:
-  en: 'The gateway service rejects ids with a dot, so nobody can buy {ids}'
-  zh: '网关服务不接受含“.”的编号，无人能够抢购 {ids}'
+  en: 'Gateways of an older release reject ids with a dot, so their buyers cannot buy {ids}'
+  zh: '旧版本的网关不接受含“.”的编号，经由它们的用户无法抢购 {ids}'
 ready.refused_id_step:
-  en: 'Create the sale again with "-" or "_" instead, and close this one.'
-  zh: '请改用“-”或“_”重新创建秒杀，并关闭现有的秒杀。'
+  en: 'Upgrade these gateways to 0.13.0 or later: {gateways}.'
+  zh: '请将以下网关升级到 0.13.0 或更高版本：{gateways}。'
 ready.misspelled:
   en: 'Your stock table writes {typed} as {row}, so the orders of a SKU would never be counted'
   zh: '库存表把 {typed} 记为 {row}，因此某个 SKU 的订单永远不会被统计'

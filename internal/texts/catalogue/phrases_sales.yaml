@@ -192,8 +192,8 @@ list.row_without_sku:
   en: 'line {line} ({text}): {why}'
   zh: 第 {line} 行（{text}）：{why}
 list.quotes:
-  en: 'line {line} ({text}): a quotation mark is not closed or is misplaced. Remove it, or save the sheet as CSV again.'
-  zh: 第 {line} 行（{text}）：引号未闭合或位置有误。请删除该引号，或重新另存为 CSV。
+  en: 'a quotation mark is not closed or is misplaced. Remove it, or save the sheet as CSV again.'
+  zh: '引号未闭合或位置有误。请删除该引号，或重新另存为 CSV。'
 list.not_text:
   en: The file is not text, or is UTF-16 without a byte order mark. Save the sheet as "CSV UTF-8".
   zh: 该文件不是文本文件，或是没有字节顺序标记（BOM）的 UTF-16 文件。请将表格另存为“CSV UTF-8”。
@@ -332,8 +332,8 @@ create.way_current:
   en: 'Version {current} of activity {activity} has started. To add a SKU, give that version to `reconciler sale create`.'
   zh: '活动 {activity} 的版本 {current} 已经开始。如需添加 SKU，请用该版本号创建：`reconciler sale create`。'
 create.way_reopen:
-  en: 'Other SKUs of the activity still sell, so leave this one out. To sell it again, create it under another activity id, or run `reconciler sale roll --activity {activity} --reopen {sku}`.'
-  zh: '该活动的其他 SKU 仍在售卖，请从清单中去掉此 SKU。如需再次售卖，请用另一个活动 ID 创建，或执行 `reconciler sale roll --activity {activity} --reopen {sku}`。'
+  en: 'Other SKUs of the activity still sell, so leave this one out. To sell it again, create it under another activity id. To reopen it in this activity, run `reconciler sale roll --activity {activity} --reopen {sku}`.'
+  zh: '该活动的其他 SKU 仍在售卖，请从清单中去掉此 SKU。如需再次售卖，请用另一个活动 ID 创建。如需在本活动中重新开放，请执行 `reconciler sale roll --activity {activity} --reopen {sku}`。'
 create.way_extend:
   en: 'Other SKUs of the activity still sell, so leave this one out. To sell it again now, move its end with `reconciler sale reschedule {flags} --ends +1h`. For a later time, create it under another activity id.'
   zh: '该活动的其他 SKU 仍在售卖，请从清单中去掉此 SKU。如需立即再次售卖，请推迟结束时间：`reconciler sale reschedule {flags} --ends +1h`。如需稍后售卖，请用另一个活动 ID 创建。'
@@ -346,9 +346,9 @@ create.version_omitted:
 create.times_unverified:
   en: 'SKU {skus} of activity {activity} exists and keeps its times. It has no record of the times that were typed for it, so check that they are the ones you mean.'
   zh: '活动 {activity} 的 SKU {skus} 已存在，其时间保持不变。系统没有记录创建时填写的时间，请核对现有时间是否符合预期。'
-create.refused_id:
-  en: 'Nothing was created: the gateway service rejects ids with a dot, so nobody could buy {ids}. Use "-" or "_" instead.'
-  zh: '未创建任何内容：网关服务不接受含“.”的编号，无人能够抢购 {ids}。请改用“-”或“_”。'
+create.unstorable:
+  en: 'Nothing was created, because no order could succeed: the column `{column}` of your stock table has the type `{type}`, which cannot hold {ids}. Correct the ids.'
+  zh: '未创建任何内容，因为订单不可能成功：库存表的 `{column}` 列是 `{type}` 类型，无法存放 {ids}。请更正编号。'
 create.misspelled:
   en: 'Your stock table writes {typed} as {row}.'
   zh: '库存表把 {typed} 记为 {row}。'
@@ -437,8 +437,8 @@ mistake.hidden_sku:
   en: '{sku} ({state})'
   zh: '{sku}（{state}）'
 mistake.hides:
-  en: 'gateways would look for every SKU of activity {activity} in version {next}, so nobody could buy SKU {skus} any more: list all SKUs in the new version, or change the current one with `sale replace`, `sale supply` or `sale reschedule`'
-  zh: '网关将在版本 {next} 中查找活动 {activity} 的所有 SKU，因此无人能再抢购 SKU {skus}。请把所有 SKU 都列入新版本，或用 `sale replace`、`sale supply` 或 `sale reschedule` 修改当前版本'
+  en: 'gateways would look for every SKU of activity {activity} in version {next}, so nobody could buy SKU {skus} any more: list all SKUs in the new version, or change the current one, which `reconciler sale show --activity {activity}` shows. Before its start you can use `reconciler sale replace --activity {activity} --file FILE --starts START --ends END`, and at any time adjust its stock or times'
+  zh: '网关将在版本 {next} 中查找活动 {activity} 的所有 SKU，因此无人能再抢购 SKU {skus}。请把所有 SKU 都列入新版本，或改为修改当前版本：`reconciler sale show --activity {activity}`。开始前可以使用 `reconciler sale replace --activity {activity} --file FILE --starts START --ends END`，库存和时间则随时可以调整。'
 mistake.same_times:
   en: 'SKUs that have different times would all get the same: name one with `--sku`, or move each one''s own end with `--longer-by`'
   zh: '时间各不相同的 SKU 将被改成相同的时间。请用 `--sku` 指定一个，或用 `--longer-by` 分别延长'
@@ -446,8 +446,8 @@ list.own_times:
   en: 'The times in column {columns} are ignored: all SKUs get the start and end that you give for the whole list.'
   zh: '{columns} 列中的时间会被忽略：所有 SKU 都使用为整份清单填写的开始和结束时间。'
 list.dotted:
-  en: The bundled gateways (reserve.lua and the clients) reject ids with a dot, so they cannot sell {ids}. Use "-" or "_" instead, unless your gateway has its own script.
-  zh: 自带的网关（reserve.lua 及各客户端）不接受含“.”的编号，因此无法售卖 {ids}。除非网关使用自己的脚本，否则请改用“-”或“_”。
+  en: 'Gateways of releases before 0.13.0, including their script and libraries, reject ids with a dot, so they cannot sell {ids}. Check that all your gateways are upgraded.'
+  zh: '0.13.0 之前的网关（包括其脚本和客户端库）不接受含“.”的编号，因此无法售卖 {ids}。请确认所有网关都已升级。'
 list.maybe_sku:
   en: this row is read as the header. If it is a SKU, add a header row above it.
   zh: 该行会被当作表头。若它是 SKU，请在上方添加一行表头。
@@ -461,6 +461,10 @@ list.default_used:
   en: '{n} SKUs have no units and get the default of {units}. The first is {sku} in line {line}.'
   one: SKU {sku} in line {line} has no units and gets the default of {units}.
   zh: '{n} 个 SKU 未填数量，使用默认数量 {units}。第一个是第 {line} 行的 {sku}。'
+list.default_used_unnumbered:
+  en: '{n} SKUs have no units and get the default of {units}. The first is {sku}.'
+  one: 'SKU {sku} has no units and gets the default of {units}.'
+  zh: '{n} 个 SKU 未填数量，使用默认数量 {units}。第一个是 {sku}。'
 roll.resumed:
   en: '{n} reservations are still undecided after the pause. The sale is open again, and the roll continues once they are decided.'
   one: 1 reservation is still undecided after the pause. The sale is open again, and the roll continues once it is decided.
