@@ -165,7 +165,7 @@ func itemOf(element any) (item skulist.Item, err error) {
 }
 
 var (
-	quotedCommand = regexp.MustCompile("`(?:reconciler )?((?:scope|task) [^`]+)`")
+	quotedCommand = regexp.MustCompile("`(?:reconciler )?((?:sale|task) [^`]+)`")
 	quotedFlag    = regexp.MustCompile("`--[a-z-]+`")
 )
 
