@@ -271,6 +271,19 @@ tests:
             exp_annotations:
               summary: 'Buyers have waited up to 2m 30s for their order'
               runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBuyersWaiting.md
+  - name: SeckillBuyersUnserved
+    interval: 1m
+    input_series:
+      - {series: 'seckill_buyers_unserved{instance="a",group="orders",topic="t"}', values: '0 0 100'}
+    alert_rule_test:
+      - {alertname: SeckillBuyersUnserved, eval_time: 1m, exp_alerts: []}
+      - alertname: SeckillBuyersUnserved
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, group: orders, topic: t}
+            exp_annotations:
+              summary: 'Consumer group orders is serving nobody. Waiting buyers: 100'
+              runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBuyersUnserved.md
   - name: SeckillSalePaused
     interval: 1m
     input_series:

@@ -139,6 +139,14 @@ groups:
         annotations:
           summary: 'Sales that are still paused: {{ $value }}'
           runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillSalePaused.md
+      - alert: SeckillBuyersUnserved
+        # The gauge stays 0 until buyers have waited, so the rule needs no `for`.
+        expr: 'seckill_buyers_unserved > 0'
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Consumer group {{ $labels.group }} is serving nobody. Waiting buyers: {{ $value }}'
+          runbook_url: https://github.com/seckill/reconciler/blob/main/docs/runbooks/SeckillBuyersUnserved.md
       - alert: SeckillBuyersWaiting
         # A queue that drains in time pages nobody.
         expr: 'max by (instance, cluster, namespace, job, env, environment, installation) (seckill_buyer_longest_wait_seconds) > 60 unless on (instance, cluster, namespace, job, env, environment, installation) seckill_condition{type="BuyersStuck", status="false"} == 1'

@@ -20,8 +20,6 @@ type Consumers interface {
 const (
 	idleReading = 30 * time.Second // how often the groups are read while nobody waits
 	rateWindow  = time.Minute      // over which a group's speed is measured
-	// commitsWithin is more than the time between two commits of a working consumer, which is five seconds by default.
-	commitsWithin = 15 * time.Second
 )
 
 // groupWatch follows the consumer groups from one of the walk's readings to the next, to measure their speed.
@@ -34,7 +32,9 @@ type groupWatch struct {
 
 type groupHistory struct {
 	offsets     []offsetsAt // within rateWindow, and one before it
-	movedAt     time.Time
+	stillSince  time.Time
+	listedAt    time.Time // of the last reading that found members
+	movedAt     time.Time // when the offsets had last moved without any
 	oldestMS    int64
 	oldestSince time.Time
 }
@@ -68,9 +68,7 @@ func (w *groupWatch) refresh(ctx context.Context, from Consumers, kept time.Dura
 
 // follow adds a reading, and fills in the fields of g that follow from several.
 func (h *groupHistory) follow(g *worker.Group, now time.Time) {
-	if n := len(h.offsets); n > 0 && h.offsets[n-1].passed != g.Passed {
-		h.movedAt = now
-	}
+	h.followMovement(g, now)
 
 	h.offsets = append(h.offsets, offsetsAt{g.Passed, now})
 	recent := slices.IndexFunc(h.offsets, func(o offsetsAt) bool { return now.Sub(o.at) < rateWindow })
@@ -86,9 +84,29 @@ func (h *groupHistory) follow(g *worker.Group, now time.Time) {
 	}
 
 	g.Stuck = now.Sub(h.oldestSince)
-	if g.Online == 0 && now.Sub(h.movedAt) < commitsWithin { // somebody reads, by a way that the brokers do not list
+	if g.Online == 0 && now.Sub(h.movedAt) < worker.CommitsWithin { // somebody reads, by a way that the brokers do not list
 		g.Online = -1
 	}
+}
+
+// followMovement compares a reading with the last one.
+func (h *groupHistory) followMovement(g *worker.Group, now time.Time) {
+	if n := len(h.offsets); n == 0 {
+		h.stillSince = now
+	} else if last := h.offsets[n-1]; last.passed != g.Passed {
+		h.stillSince = now
+
+		if !last.at.Equal(h.listedAt) { // otherwise it may be the last commit of a member that has left since
+			h.movedAt = now
+		}
+	}
+
+	if g.Online > 0 {
+		h.listedAt = now
+	}
+
+	g.Still = now.Sub(h.stillSince)
+	g.Unlisted = min(now.Sub(h.listedAt), worker.LongWait)
 }
 
 // noGroup is the index of every activity's group if the walk has no [Consumers].

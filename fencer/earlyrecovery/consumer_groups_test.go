@@ -30,3 +30,19 @@ func TestAGroupIsFollowedOverTime(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLastCommitOfAMemberThatHasLeftHidesNothing(t *testing.T) {
+	var h groupHistory
+
+	began := time.Now()
+	h.follow(&worker.Group{Online: 1, Passed: 100}, began)
+
+	for _, second := range []time.Duration{30, 35, 50} {
+		g := worker.Group{Lag: 5, Passed: 200}
+		h.follow(&g, began.Add(second*time.Second))
+
+		if !g.Empty() || g.Still != (second-30)*time.Second || g.Unlisted != second*time.Second {
+			t.Errorf("second %d: %+v", second, g)
+		}
+	}
+}

@@ -45,6 +45,10 @@ func (w *Walk) sumUp(r *round) Seen {
 		s.add(waits, ref.Scope, b)
 	}
 
+	for ref, b := range r.newcomers {
+		s.addWait(waits, ref.Scope, b)
+	}
+
 	s.Waits.Waits = slices.SortedFunc(maps.Values(waits), func(a, b worker.Wait) int {
 		return cmp.Or(cmp.Compare(b.Longest, a.Longest), cmp.Compare(a.Cause, b.Cause))
 	})
@@ -86,6 +90,10 @@ func (s *Seen) add(waits map[worker.Wait]worker.Wait, scope reservation.Scope, b
 		s.Unsent[scope] = true
 	}
 
+	s.addWait(waits, scope, b)
+}
+
+func (s *Seen) addWait(waits map[worker.Wait]worker.Wait, scope reservation.Scope, b buyer) {
 	key := worker.Wait{Cause: b.cause, Why: b.why, Group: b.group, Sale: scope.VersionID()}
 	w := cmp.Or(waits[key], key)
 	if w.Buyers == 0 || b.left < w.Left {

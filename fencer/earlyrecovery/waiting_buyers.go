@@ -23,7 +23,7 @@ const (
 type buyer struct {
 	cause      string
 	why        string // with [worker.WaitUnknown]: why RocketMQ's evidence is unknown
-	group      int    // with [worker.WaitQueued]: the index of its consumer group
+	group      int    // the index of its consumer group, if it awaits that
 	waited     time.Duration
 	left       time.Duration // until the reservation expires
 	stuck      bool          // it expired more than fencer.escalate_after ago
@@ -42,7 +42,10 @@ type lastSearch struct {
 func (b buyer) waits() bool { return b.cause != declined && b.cause != delivered }
 
 // note records a buyer for the round's result.
-func (r *round) note(in *reservation.Input, b buyer) {
+func (r *round) note(in *reservation.Input, b buyer) { r.found[refOf(in)] = b.of(in) }
+
+// of adds what the reservation tells.
+func (b buyer) of(in *reservation.Input) buyer {
 	// The consumer has acknowledged this message without a claim, and the daemon has sent a copy. If the buyer counted as
 	// queued behind that copy, a consumer that drops every message would look merely busy, and its alarm would clear.
 	if in.Member.Reservation.Repeated() {
@@ -59,7 +62,7 @@ func (r *round) note(in *reservation.Input, b buyer) {
 	b.unanswered.Queued = b.cause == worker.WaitQueued
 	b.unanswered.Unread = b.cause == worker.WaitUnknown
 
-	r.found[refOf(in)] = b
+	return b
 }
 
 // explain tells what a buyer waits for, if that takes no search for the message.
@@ -82,7 +85,7 @@ func (r *round) explain(ctx context.Context, in *reservation.Input) (_ buyer, ex
 
 	switch index, group := r.group(ctx, in.Member.Scope.ActivityID); {
 	case group.Unread != "":
-		return buyer{cause: worker.WaitUnknown, why: group.Unread}, true
+		return buyer{cause: worker.WaitUnknown, why: group.Unread, group: index}, true
 	case r.queued(in, index, group):
 		return buyer{cause: worker.WaitQueued, group: index}, true
 	case group.Opaque: // it consumes by POP
@@ -124,23 +127,30 @@ func (r *round) mayReuse(s lastSearch, in *reservation.Input) bool {
 // messages. If the backlog is too short to hold them all, [Walk.Pass] calls [groupWatch.doubt] after this round, and the
 // next one searches for them.
 func (r *round) queued(in *reservation.Input, index int, group worker.Group) bool {
-	if group.Lag == 0 {
-		return false
-	}
-
-	res := in.Member.Reservation
-	if awaits, known := group.Awaits(res.Position); known {
-		return awaits
-	}
-
-	storedByMS := res.LastAttemptMS() + in.Policy.Settle.Milliseconds()
-	if storedByMS < group.OldestMS {
-		return false
+	queued, presumed := inBacklog(in, group)
+	if !presumed {
+		return queued
 	}
 
 	r.presumed[index]++
 
 	return !r.groups.doubted[index]
+}
+
+// inBacklog goes by the message's position. Without one, it presumes that a message is queued if it may be new enough.
+func inBacklog(in *reservation.Input, group worker.Group) (queued, presumed bool) {
+	if group.Lag == 0 {
+		return false, false
+	}
+
+	res := in.Member.Reservation
+	if awaits, known := group.Awaits(res.Position); known {
+		return awaits, false
+	}
+
+	presumed = res.LastAttemptMS()+in.Policy.Settle.Milliseconds() >= group.OldestMS
+
+	return presumed, presumed
 }
 
 // searched tells what a buyer waits for, by the message evidence that this round has just gathered.
@@ -161,11 +171,13 @@ func (r *round) searched(in *reservation.Input) buyer {
 		b.cause = worker.WaitDead
 	case reservation.MessageRetrying:
 		b.cause = worker.WaitRetrying
+		b.group = index
 	case reservation.MessageAbsent:
 		b.cause = worker.WaitLost
 	default:
 		b.cause = worker.WaitUnknown
 		b.why = cmp.Or(in.Messages.Cause, "messages_not_read")
+		b.group = index
 	}
 
 	return b

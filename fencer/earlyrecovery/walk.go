@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
@@ -46,7 +47,9 @@ func (w *Walk) Pass(ctx context.Context) (Seen, *worker.Tally) {
 	scopes, err := w.Undecided(ctx)
 	if err != nil {
 		tally.Failed(fmt.Errorf("list scopes: %w", err))
-		return Seen{}, tally
+		w.groups.refresh(ctx, w.Consumers, idleReading)
+
+		return Seen{Groups: w.groups.last}, tally
 	}
 
 	w.repeated = map[reservation.Scope][]worker.Unanswered{}
@@ -79,6 +82,7 @@ type round struct {
 	missing  *worker.Tally // the tasks for orders that have disappeared
 	done     *worker.Tally // the actions; it is separate, so that a failed one does not make the round incomplete
 
+	newcomers  map[reservation.Ref]buyer // see [round.noteNewcomers]
 	groupsRead bool
 	witnesses  map[sku]int64 // see [round.passed]; nil until it is needed
 }
@@ -87,6 +91,7 @@ func (w *Walk) walk(ctx context.Context, in worker.Workable, tally *worker.Tally
 	r := &round{
 		Walk: w, actor: w.newActor(), missing: worker.NewTally(), done: tally,
 		readOnly: map[reservation.Scope]bool{}, found: map[reservation.Ref]buyer{}, presumed: map[int]int64{},
+		newcomers: map[reservation.Ref]buyer{},
 	}
 	r.measures = sync.OnceValue(func() bool { return !w.Policy().RecoversEarly() || r.actor.forbidden(ctx) })
 
@@ -137,7 +142,7 @@ func (r *round) onlyMeasures(scope reservation.Scope) bool { return r.readOnly[s
 // messages that neither the offsets nor an earlier search explain. Only a fresh search gives the actor evidence, so
 // nothing is sent on an old finding.
 func (r *round) handle(ctx context.Context, pages []reservation.Page, tally *worker.Tally) {
-	inputs := r.counted(pages)
+	inputs, newcomers := r.counted(pages)
 	r.actor.readOrders(ctx, inputs, tally)
 
 	unanswered, others := worker.Split(inputs, func(in *reservation.Input) bool { return in.Orders.State == reservation.OrderNone })
@@ -165,15 +170,18 @@ func (r *round) handle(ctx context.Context, pages []reservation.Page, tally *wor
 	}
 
 	r.submit(ctx, sought)
+	r.noteNewcomers(ctx, newcomers, tally)
 }
 
-// counted returns the reservations that await an answer, from the age of [reservation.UsualWait].
-func (r *round) counted(pages []reservation.Page) []reservation.Input {
-	inputs, _ := worker.Split(r.actor.inputs(pages), func(in *reservation.Input) bool {
-		return awaitsAnswer(in) && in.NowMS >= in.Member.Reservation.ReservedAtMS+reservation.UsualWait.Milliseconds()
-	})
+// counted returns the reservations that await an answer, from the age of [reservation.UsualWait], and the younger ones.
+func (r *round) counted(pages []reservation.Page) (inputs, newcomers []reservation.Input) {
+	awaiting, _ := worker.Split(r.actor.inputs(pages), awaitsAnswer)
 
-	return inputs
+	return worker.Split(awaiting, func(in *reservation.Input) bool { return hasWaited(in, reservation.UsualWait) })
+}
+
+func hasWaited(in *reservation.Input, d time.Duration) bool {
+	return in.NowMS >= in.Member.Reservation.ReservedAtMS+d.Milliseconds()
 }
 
 // submit hands reservations with their evidence to the actor. It remembers the answered ones that must stay as they are,

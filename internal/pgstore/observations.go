@@ -21,8 +21,9 @@ const ObservationLasts = 90 * time.Second
 // Observations are what the leader has seen lately. Apart from the evictions, OnSale and RedisNodes, what is older than
 // [ObservationLasts] is left out.
 type Observations struct {
-	Waits     *worker.Waits // nil: nobody has looked lately
-	Stock     *StockImpact  // the same
+	Waits     *worker.Waits  // nil: nobody has looked lately
+	Stock     *StockImpact   // the same
+	Groups    []worker.Group // as read while the waits could not be
 	Reselling []BlockedReselling
 	Disks     map[string]float64 // the used share of each broker's disk that is filling up
 	Evictions Evictions
@@ -71,6 +72,7 @@ type BlockedReselling struct {
 
 const (
 	subjectWaits     = "waits"
+	subjectGroups    = "groups"
 	subjectReselling = "returns"
 	subjectStock     = "stock"
 	subjectDisks     = "disks"
@@ -82,6 +84,11 @@ const (
 // NoteWaits replaces what is known of the buyers who wait.
 func (s *Store) NoteWaits(ctx context.Context, waits worker.Waits) error {
 	return s.observe(ctx, subjectWaits, waits)
+}
+
+// NoteGroups replaces [Observations].Groups.
+func (s *Store) NoteGroups(ctx context.Context, groups []worker.Group) error {
+	return s.observe(ctx, subjectGroups, groups)
 }
 
 // NoteBlockedReselling replaces what is known of the returns that are blocked.
@@ -153,7 +160,7 @@ func (s *Store) observationsWithin(ctx context.Context, age time.Duration) (o Ob
 		var subject, value string
 		into := map[string]any{
 			subjectWaits: &o.Waits, subjectStock: &o.Stock, subjectReselling: &o.Reselling, subjectDisks: &o.Disks, subjectEvictions: &o.Evictions,
-			subjectOnSale: &o.OnSale, subjectGateways: &o.Gateways, subjectRedisNodes: &o.RedisNodes,
+			subjectOnSale: &o.OnSale, subjectGateways: &o.Gateways, subjectRedisNodes: &o.RedisNodes, subjectGroups: &o.Groups,
 		}
 		_, err = pgx.ForEachRow(rows, []any{&subject, &value}, func() error {
 			if into[subject] == nil { // of a newer release

@@ -63,12 +63,21 @@ type Task struct {
 func (t Task) About() texts.About {
 	about := texts.About{
 		Cause: t.Cause, Scope: t.Scope, Count: t.Count, Task: strconv.FormatInt(t.ID, 10), Past: t.Past && !t.EndsOnlyItself(),
-		FirstStep: t.firstStep(), OneByOne: taskkind.Of(t.Kind).Halts(),
+		FirstStep: t.firstStep(), OneByOne: taskkind.Of(t.Kind).Halts(), ShopsReason: t.ShopsReason(),
 	}
 	if len(t.Sample) > 0 {
 		about.Example = t.Sample[0]
 	}
 	return about
+}
+
+// ShopsReason is why the shop rejects the buyers of all_rejected. It is empty for other tasks, and if the shop gives none.
+func (t Task) ShopsReason() string {
+	if t.Kind != taskkind.TaskAllRejected {
+		return ""
+	}
+
+	return t.Detail
 }
 
 // firstStep is the advice for this task alone, if there is any.

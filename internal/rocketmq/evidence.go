@@ -15,6 +15,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/rocketmq/remoting"
+	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -24,7 +25,7 @@ const (
 	UnknownKey            = "key_unusable"        // rocketmq.key needs a field that the hash lacks
 	UnknownNameServers    = "name_servers_down"   // none answered
 	UnknownNoRoute        = "route_absent"        // the name servers have no route for the topic
-	UnknownGroup          = "group_absent"        // no broker knows the consumer group
+	UnknownGroup          = worker.GroupAbsent    // no broker knows the consumer group
 	UnknownBroker         = "broker_unreachable"  // did not answer in time
 	UnknownBrokerMissing  = "broker_missing"      // seen before, now out of the route: `broker forget` ends it
 	UnknownQueueMissing   = "queue_missing"       // a broker has fewer queues than it had

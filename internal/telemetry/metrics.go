@@ -235,8 +235,9 @@ const groupWaits = "waits"
 var waitMetrics = []metric{
 	{name: "sales_paused", help: "Running sales that an operator has paused."},
 	{name: "condition", help: "1 for the status that each customer impact condition has, and 0 for the other two.", labels: []string{"type", "status"}},
-	{name: "buyers_waiting", help: "Buyers who have had no answer for half a minute, by what they wait for.", labels: []string{"cause"}},
-	{name: "buyer_longest_wait_seconds", help: "The longest time since their reservation among the buyers who have had no answer for half a minute.", labels: []string{"cause"}},
+	{name: "buyers_waiting", help: "Buyers who have had no answer for half a minute, or whose consumer group has no member, by what they wait for.", labels: []string{"cause"}},
+	{name: "buyer_longest_wait_seconds", help: "The longest time since their reservation among the waiting buyers.", labels: []string{"cause"}},
+	{name: "buyers_unserved", help: "Buyers who wait for a consumer group that has no member, or that has answered nobody for half a minute.", labels: []string{"group", "topic"}},
 	{name: "buyers_unanswered", help: "Buyers whose message has reached the consumer and led to neither order nor rejection. They count as waiting only during a halt."},
 	{name: "consumers_online", help: "Order consumers of the group that the brokers list; absent where the brokers may not see them.", labels: []string{"group", "topic"}},
 	{name: "consumer_lag_messages", help: "Messages of the order topic that lie beyond the consumer group's offsets.", labels: []string{"group", "topic"}},
@@ -265,7 +266,14 @@ func (m *Metrics) SetWaits(now worker.Waits, ended []time.Duration) {
 		s.set("buyer_longest_wait_seconds", longest[cause].Seconds(), cause)
 	}
 	s.set("buyers_unanswered", float64(now.Declined+now.Delivered+buyers[worker.WaitHalted]))
-	for _, g := range now.Groups {
+	unserved := make([]int, len(now.Groups))
+	for _, w := range now.Waits {
+		if w.Unserved(now.Groups, 0) {
+			unserved[w.Group] += w.Buyers
+		}
+	}
+	for i, g := range now.Groups {
+		s.set("buyers_unserved", float64(unserved[i]), g.Name, g.Topic)
 		if g.Unread != "" {
 			continue
 		}

@@ -65,6 +65,8 @@ type About struct {
 
 	FirstStep Text // advice for this case alone, which precedes the kind's steps
 
+	ShopsReason string // for rejecting buyers; the title names it
+
 	Alike []string // the tags of the buckets with the same problem; commands cover them all where they can
 	Count int64    // the affected reservations in all of them
 
@@ -74,6 +76,10 @@ type About struct {
 
 // Including adds another bucket with the same problem, unless only one of the two is past its retention.
 func (a About) Including(other About) About {
+	if other.ShopsReason != a.ShopsReason {
+		a.ShopsReason = ""
+	}
+
 	if other.Past == a.Past {
 		a.Alike = append(a.Alike, other.Scope)
 		a.Count = max(a.Count, 1) + max(other.Count, 1)
@@ -110,7 +116,7 @@ func Outline(kind string, about About) Entry {
 	}
 	e.Name = kind
 	e.Risk = taskkind.OfTask(kind, about.Cause).Risk
-	e.Title = cmp.Or(special.Title, e.Title)
+	e.Title = about.withReason(cmp.Or(special.Title, e.Title))
 	e.Means, e.Wait, e.Ask = cmp.Or(special.Means, e.Means), cmp.Or(special.Wait, e.Wait), cmp.Or(special.Ask, e.Ask)
 	if special.Steps != nil {
 		e.Steps, e.PauseStep = special.Steps, special.PauseStep
@@ -131,6 +137,14 @@ func Outline(kind string, about About) Entry {
 	}
 	e.NamesTask = slices.ContainsFunc(e.Steps, func(step Text) bool { return strings.Contains(step.EN, "{task}") })
 	return e
+}
+
+func (a About) withReason(title Text) Text {
+	if a.ShopsReason == "" {
+		return title
+	}
+
+	return Say("task.shops_reason", "title", title, "reason", a.ShopsReason)
 }
 
 // Fill puts the task and its sale into a step. What is not known becomes a word in capitals.

@@ -28,6 +28,15 @@ const WalkEvery = 5 * time.Second
 // LongWait is the wait from which somebody should look. By then the daemon has mended what it can.
 const LongWait = time.Minute
 
+const (
+	// EmptyGroupPatience is how long a buyer may wait for a group without members. A consumer restarts within it.
+	EmptyGroupPatience = 15 * time.Second
+	// SilencePatience is how long a group may answer nobody while it has messages to process.
+	SilencePatience = 30 * time.Second
+	// CommitsWithin is more than the time between two commits of a working consumer, which is five seconds by default.
+	CommitsWithin = 15 * time.Second
+)
+
 // Waits is what one look at all undecided reservations has seen. It is stored as JSON, for `status` and the standbys.
 type Waits struct {
 	Waits  []Wait  `json:"waits"` // the longest first
@@ -55,12 +64,46 @@ const BacklogPatience = 5 * time.Minute
 type Wait struct {
 	Cause   string                `json:"cause"`
 	Why     string                `json:"why"`   // of WaitUnknown: the cause of the evidence; of WaitHalted: the cause of the task
-	Group   int                   `json:"group"` // of WaitQueued: an index of Groups, or -1
+	Group   int                   `json:"group"` // if [Wait.AwaitsGroup]: an index of Groups, or -1
 	Buyers  int                   `json:"buyers"`
 	Longest time.Duration         `json:"longest"`
 	Sale    reservation.VersionID `json:"sale"`
 	// Left is the time until the first of their reservations expires. It is below zero once one has.
 	Left time.Duration `json:"left"`
+}
+
+// AwaitsGroup reports whether the buyers' consumer group has yet to process their messages. One that no broker knows has processed none.
+func (w Wait) AwaitsGroup() bool {
+	return w.Cause == WaitQueued || w.Cause == WaitRetrying || (w.Cause == WaitUnknown && w.Why == GroupAbsent)
+}
+
+// GroupAbsent is the [Group].Unread of a group that no broker knows.
+const GroupAbsent = "group_absent"
+
+// GroupIn returns the group that the buyers await, if it is among those.
+func (w Wait) GroupIn(groups []Group) (_ Group, found bool) {
+	if !w.AwaitsGroup() || w.Group < 0 || w.Group >= len(groups) {
+		return Group{}, false
+	}
+
+	return groups[w.Group], true
+}
+
+// Unserved reports whether the buyers wait for a group that serves nobody. They have waited for longer by sinceReading.
+//
+// A consumer that only acknowledges writes no claim, so moving offsets count as answers. They do not for retried messages,
+// because a failure moves them too.
+func (w Wait) Unserved(groups []Group, sinceReading time.Duration) bool {
+	switch g, found := w.GroupIn(groups); {
+	case !found:
+		return false
+	case g.Empty():
+		restarting := g.PerSecond > 0 && g.Unlisted+sinceReading < EmptyGroupPatience // in the middle of a backlog
+
+		return w.Longest+sinceReading >= EmptyGroupPatience && !restarting
+	default:
+		return g.Silent && w.Longest >= SilencePatience && (w.Cause == WaitRetrying || g.Still >= CommitsWithin)
+	}
 }
 
 // Group is how far a consumer group has got with an order topic.
@@ -89,7 +132,12 @@ type Group struct {
 	// These follow from several readings.
 	PerSecond  float64       `json:"per_second"` // messages passed
 	Stuck      time.Duration `json:"stuck"`      // for how long its oldest message has been the same
+	Still      time.Duration `json:"still"`      // for how long its offsets have been the same
+	Unlisted   time.Duration `json:"unlisted"`   // since the last reading that found members, up to [LongWait]
 	Membership Membership    `json:"membership,omitzero"`
+
+	// Silent says that it has written no order or rejection for [SilencePatience]. That is only checked where it decides [Wait.Unserved].
+	Silent bool `json:"silent,omitempty"`
 }
 
 // Membership is what the leaders remember of a group's members.
@@ -101,6 +149,9 @@ type Membership struct {
 
 // MembersKnown reports whether Online is the number of its members. A group that no broker knows has none.
 func (g Group) MembersKnown() bool { return g.Online >= 0 && (g.Unread == "" || g.Absent) }
+
+// Empty reports whether it is known to have no member.
+func (g Group) Empty() bool { return g.MembersKnown() && g.Online == 0 }
 
 // SameAs reports whether both are readings of one group on one topic.
 func (g Group) SameAs(other Group) bool { return g.Name == other.Name && g.Topic == other.Topic }

@@ -85,6 +85,9 @@ func (h *inheritance) restoreGroups(groups []worker.Group, now time.Time) []work
 		if old.OldestMS == g.OldestMS {
 			groups[i].Stuck = max(g.Stuck, old.Stuck+now.Sub(h.at))
 		}
+		if old.OldestMS == g.OldestMS && g.PerSecond == 0 {
+			groups[i].Still = max(g.Still, old.Still+now.Sub(h.at))
+		}
 		if g.PerSecond == 0 && now.Sub(h.at) < speedKnownAfter {
 			groups[i].PerSecond = old.PerSecond
 		}

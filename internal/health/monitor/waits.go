@@ -48,7 +48,7 @@ func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen earlyre
 		m.metrics.WaitsUnknown()
 	}
 
-	if unknown && !seen.Behind {
+	if unknown && !seen.Behind && len(seen.Groups) == 0 {
 		return nil
 	}
 
@@ -59,11 +59,17 @@ func (m *Monitor) RecordCheck(ctx context.Context, began time.Time, seen earlyre
 	seen.Groups = followMembers(m.inherited.followed, seen.Groups)
 	m.inherited.followed = seen.Groups
 
+	if unknown && !seen.Behind { // an outage of Redis hides the buyers, but not their consumers
+		return m.stores.Postgres.NoteGroups(ctx, seen.Groups)
+	}
+
+	silenceErr := m.markSilentGroups(ctx, seen.Waits)
+
 	if !unknown {
 		m.metrics.SetWaits(seen.Waits, seen.Ended)
 	}
 
-	err := errors.Join(m.recordUnreleased(ctx, seen), m.recordWaits(ctx, seen.Waits))
+	err := errors.Join(silenceErr, m.recordUnreleased(ctx, seen), m.recordWaits(ctx, seen.Waits))
 	if !seen.Complete {
 		return err
 	}

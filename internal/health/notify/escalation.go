@@ -83,9 +83,9 @@ func (w *watcher) escalate(fired bool) bool {
 	}
 	w.inheritFromLiftedHalts()
 	var spread []*incident
-	outage := w.inOutage()
+	outages := w.outages()
 	for _, known := range w.incidents {
-		if !known.firingSince.IsZero() && known.misses == 0 && known.extent.exceeded >= pollsToFire && (!outage || known.firesDuringOutage()) {
+		if !known.firingSince.IsZero() && known.misses == 0 && known.extent.exceeded >= pollsToFire && !slices.ContainsFunc(outages, known.mayBeSymptomOf) {
 			spread = append(spread, known)
 		}
 	}

@@ -118,11 +118,9 @@ func (w *watcher) show(r reading, mayNotify bool) {
 
 // aboutToFire reports whether one of the troubles that a poll has found will fire within a minute, unless it ends.
 func (w *watcher) aboutToFire(troubles []status.Trouble) bool {
-	outage := slices.ContainsFunc(troubles, func(t status.Trouble) bool { return t.Outage })
-
 	return slices.ContainsFunc(troubles, func(t status.Trouble) bool {
 		known := w.incidents[t.Key]
-		suppressed := outage && !known.firesDuringOutage()
+		suppressed := slices.ContainsFunc(troubles, known.mayBeSymptomOf)
 
 		return known.firingSince.IsZero() && !t.Doubt && !t.Reminder && !suppressed
 	})
@@ -166,14 +164,14 @@ func (w *watcher) recordMisses(r reading, found map[string]status.Trouble) (reso
 	return resolved
 }
 
-// inOutage reports whether a service is down or has only just recovered.
-func (w *watcher) inOutage() bool {
+// outages returns the services that are down or have only just recovered.
+func (w *watcher) outages() (all []status.Trouble) {
 	for _, known := range w.incidents {
-		if known.Outage && (known.misses == 0 || known.hasFired && known.misses < pollsToResolve) {
-			return true
+		if known.Outage && (known.misses == 0 || (known.hasFired && known.misses < pollsToResolve)) {
+			all = append(all, known.Trouble)
 		}
 	}
-	return false
+	return all
 }
 
 // recordHits updates the incidents that a reading has, and reports whether one has started firing.
@@ -187,8 +185,8 @@ func (w *watcher) recordHits(found map[string]status.Trouble, mayNotify bool) (f
 			pending = append(pending, known)
 		}
 	}
-	outage := w.inOutage()
-	pending = slices.DeleteFunc(pending, func(r *incident) bool { return outage && !r.firesDuringOutage() })
+	outages := w.outages()
+	pending = slices.DeleteFunc(pending, func(r *incident) bool { return slices.ContainsFunc(outages, r.mayBeSymptomOf) })
 	pending = slices.DeleteFunc(pending, w.awaitsRecovery)
 	if !slices.ContainsFunc(pending, w.readyToFire) {
 		return false
@@ -217,9 +215,12 @@ func (w *watcher) awaitsRecovery(r *incident) bool {
 	return false
 }
 
-// firesDuringOutage is false for an outage's symptoms, such as waiting buyers and tasks. They are suppressed until it ends.
-func (r *incident) firesDuringOutage() bool {
-	return r.Outage || r.Halt != 0 || r.Money || r.LostData || r.Key == badKey
+// mayBeSymptomOf is true for an outage's symptoms, such as waiting buyers and tasks. They are suppressed until it ends.
+// Consumers drop out of their group without RocketMQ or PostgreSQL, but need no Redis.
+func (r *incident) mayBeSymptomOf(t status.Trouble) bool {
+	independent := r.Outage || r.Halt != 0 || r.Money || r.LostData || r.Key == badKey || (r.NoConsumer && t.OfRedis)
+
+	return t.Outage && !independent
 }
 
 // hit records a poll that found the trouble.

@@ -93,7 +93,7 @@ func (f *facts) summary() Summary {
 	sales := f.sales()
 	waits := f.waiting()
 	deserted, uncheckedGroups := f.desertedGroups(sales)
-	symptoms := slices.Concat(deserted, f.stuckBuyers(waits), f.stockImpact(sales), f.doubts(sales), f.backlog(), f.unreadySales(), f.whollyWithheld(sales))
+	symptoms := slices.Concat(deserted, f.stuckBuyers(waits), f.stockImpact(sales), f.doubts(sales), f.backlog(), f.unreadySales(), f.whollyWithheld(sales), f.unseenBuyers(sales))
 	h := Summary{Level: Good, Conditions: f.conditions(sales, symptoms), Todo: f.diagnose(sales, symptoms), Stopped: slices.Concat(sales.stopped, sales.paused), Sales: sales.status}
 	h.Selling, h.Money, h.Next = f.selling(sales, waits, len(h.Todo) > 0), f.money(h, symptoms), next(h.Chores())
 	h.Selling = f.withGateways(h.Selling, h.Todo)

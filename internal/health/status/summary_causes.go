@@ -49,6 +49,9 @@ type Problem struct {
 	reminder    string     // the key of its reminder, once that is due
 	finish      string     // the command that finishes its roll
 	advice      catalogued // zero unless Step is from the catalogue of kinds
+
+	service       string // of an outage
+	lacksConsumer bool   // it is about a group without members
 }
 
 // Kind names the sort of problem. For a task, it is the task's kind.
@@ -173,9 +176,11 @@ func (f *facts) causes(s sales) *problems {
 	return all
 }
 
+const serviceRedis = "Redis"
+
 func outage(service, cause string) Problem {
 	return Problem{
-		Title: texts.Say("problem.away", "service", service), Command: "reconciler doctor", risk: taskkind.BuyersWait,
+		Title: texts.Say("problem.away", "service", service), Command: "reconciler doctor", risk: taskkind.BuyersWait, service: service,
 		Step: texts.Say("problem.away_step", "service", service, "why", texts.Cause(cause), "remedy", remedy(cause)),
 	}
 }
@@ -191,7 +196,7 @@ func (f *facts) postgresOutage() Problem {
 }
 
 func refusesWrites(code string) Problem {
-	p := outage("Redis", redisstore.CauseOfCode(code))
+	p := outage(serviceRedis, redisstore.CauseOfCode(code))
 	p.Title, p.stops = texts.Say("problem.no_writes", "code", code), true
 	return p
 }
@@ -203,7 +208,7 @@ func (f *facts) outages(s sales) (all []Problem) {
 		all = append(all, f.postgresOutage())
 	}
 	if f.redisErr != nil {
-		all = append(all, outage("Redis", redisstore.Cause(f.redisErr)))
+		all = append(all, outage(serviceRedis, redisstore.Cause(f.redisErr)))
 	}
 	for _, code := range slices.Compact(slices.Sorted(maps.Values(f.refused))) {
 		all = append(all, refusesWrites(code))
@@ -556,6 +561,9 @@ type Trouble struct {
 	HoldsUnits bool // it is why units are off sale
 	LostData   bool // PostgreSQL has lost commits
 
+	OfRedis    bool // it is an outage of Redis
+	NoConsumer bool // a consumer group has no member, which no outage of Redis explains
+
 	// Affected counts buyers, units or orders by activity. The key "" holds those of no single activity.
 	Affected map[string]int64
 
@@ -592,6 +600,8 @@ func (h Summary) Troubles() (all []Trouble) {
 
 func (h Summary) troubleOf(p Problem) Trouble {
 	t := Trouble{Key: p.kind, Title: p.Title, Outage: p.rank == rankService, Money: p.risk.Money(), Doubt: p.notifies == ifItLasts}
+	t.OfRedis = p.service == serviceRedis
+	t.NoConsumer = p.lacksConsumer
 
 	switch {
 	case t.Outage:

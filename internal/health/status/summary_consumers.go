@@ -36,7 +36,16 @@ func groupFinder(readings []worker.Group, c config.RocketMQ) func(activityID str
 }
 
 // measuredGroups are the daemon's last readings.
-func (f *facts) measuredGroups() []worker.Group { return cmp.Or(f.seen.Waits, &worker.Waits{}).Groups }
+func (f *facts) measuredGroups() []worker.Group {
+	withWaits := cmp.Or(f.seen.Waits, &worker.Waits{}).Groups
+	alone := f.seen.Groups
+
+	if len(alone) > 0 && (len(withWaits) == 0 || alone[0].ReadAt.After(withWaits[0].ReadAt)) {
+		return alone
+	}
+
+	return withWaits
+}
 
 // consumers returns the groups of the sales that are open or near.
 func (f *facts) consumers(s sales) (all []Consumer) {
@@ -170,7 +179,7 @@ func noConsumer(g worker.Group, first pgstore.RegisteredScope) symptom {
 	return symptom{
 		Title: texts.Say("consumer.deserted", "what", reason, "activity", first.Scope.ActivityID), reason: reason,
 		Step: texts.Sentences(sentence(reason), step), Path: salePath(first.Scope.VersionID()), Command: "reconciler doctor",
-		rank: rankBuyers, notifies: atOnce, kind: kindNoConsumer, cause: g.Name, risk: taskkind.NoRisk, impact: impacts{},
+		rank: rankBuyers, notifies: atOnce, kind: kindNoConsumer, cause: g.Name, risk: taskkind.NoRisk, impact: impacts{}, lacksConsumer: true,
 		explains: func(Problem) bool { return false },
 	}
 }

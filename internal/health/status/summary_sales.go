@@ -164,7 +164,7 @@ func (f *facts) faultOf(b stores.LiveBucket) Problem {
 	}
 	switch b.Availability() {
 	case stores.Unknown:
-		return outage("Redis", redisstore.Cause(b.Redis.Err))
+		return outage(serviceRedis, redisstore.Cause(b.Redis.Err))
 	case stores.WritesRefused:
 		return refusesWrites(b.Refused)
 	case stores.NotCurrent:

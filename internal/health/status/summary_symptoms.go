@@ -69,6 +69,9 @@ func (f *facts) diagnose(s sales, symptoms []symptom) (todo []Problem) {
 		if sym.impacts != "" {
 			cause.affected = cause.affected.plus(sym.affected())
 		}
+		if sym.lacksConsumer {
+			cause.rank = min(cause.rank, sym.rank)
+		}
 		if sym.impacts == BuyersStuck && sym.kind != pgstore.WaitingBuyers+worker.WaitHalted { // a halt stays behind what may have caused it
 			cause.rank = min(cause.rank, rankBuyers)
 		}
@@ -126,13 +129,15 @@ type waiting struct {
 	offline      *worker.Group // their group, if it has no members
 }
 
-// waiting sums up the long waits of the sales, the longest first.
+// waiting sums up the waits that are long, or for a group that serves nobody. The longest comes first.
 func (f *facts) waiting() (all []waiting) {
 	for _, w := range f.currentWaits() {
-		if w.Longest < worker.LongWait || !f.covers(w.Sale) {
+		unserved := f.unserved(w)
+		if (w.Longest < worker.LongWait && !unserved) || !f.covers(w.Sale) {
 			continue
 		}
 		one := explainWait(w, f.measuredGroups())
+		one.harmless = one.harmless && !unserved
 		one.buyers = byActivity{w.Sale.ActivityID: int64(w.Buyers)}
 		one.impact = impactOfWait(w)
 		if i := slices.IndexFunc(all, one.sameIncident); i >= 0 {
@@ -190,6 +195,8 @@ func explainGroup(g worker.Group) (reason, step texts.Text) {
 		return texts.Say("wait.offline", "group", g.Name), texts.Say("wait.offline_step", "group", g.Name)
 	case g.Stuck >= worker.LongWait:
 		return texts.Say("wait.stuck", "group", g.Name, "time", span(g.Stuck), "lag", g.Lag), texts.Say("wait.stuck_step", "group", g.Name)
+	case g.Silent && g.Still >= worker.CommitsWithin:
+		return texts.Say("wait.unserved", "group", g.Name), texts.Say("wait.stuck_step", "group", g.Name)
 	}
 	reason = texts.Say("wait.behind", "n", g.Lag, "group", g.Name)
 	if g.Online > 0 {
@@ -233,10 +240,12 @@ func (f *facts) stuckBuyers(waits []waiting) (all []symptom) {
 		all = append(all, symptom{
 			Title: texts.Say("labelled", "label", waited(w.Buyers, w.Longest, w.Cause != worker.WaitUnknown), "text", w.reason), Step: w.step,
 			Path: salePath(w.Sale), rank: rankBuyers, kind: pgstore.WaitingBuyers + w.Cause, version: w.Sale, risk: taskkind.BuyersWait, count: int64(w.Buyers),
-			reason: w.reason, impact: f.withNewcomers(w),
+			reason: w.reason, impact: f.withNewcomers(w), lacksConsumer: w.offline != nil,
 			impacts: BuyersStuck, lasted: w.Longest, buyers: w.buyers,
 			explains: func(c Problem) bool {
-				return c.rank == rankService || (daemonSends && stopsWork(c)) || slices.Contains(w.kinds, c.kind) || w.awaitsGroupOf(c)
+				outageExplains := c.rank == rankService && (w.offline == nil || c.service != serviceRedis)
+
+				return outageExplains || (daemonSends && stopsWork(c)) || slices.Contains(w.kinds, c.kind) || w.awaitsGroupOf(c)
 			},
 		})
 	}
@@ -430,6 +439,9 @@ func (f *facts) doubtReconciliation(add addDoubt) {
 		var hides []string
 		if entry.Risk.Money() && !hasTask[id] {
 			hides = []string{OrdersWithoutStock}
+		}
+		if d.Check == reconcile.CheckCountDrift { // units may be reserved for nobody, which only a stock view would show
+			hides = append(hides, UnitsUnsold)
 		}
 		add(d.NeedsAttention(), hides, func(c Problem) bool { return c.version == id && (c.notifies == atOnce || c.kind == report.kind) }, report)
 	}

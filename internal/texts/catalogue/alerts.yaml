@@ -231,6 +231,26 @@ SeckillHarm:
     en: Customers are affected until the cause is fixed.
     zh: 不处理，损失就会一直持续。
 
+SeckillBuyersUnserved:
+  title:
+    en: A consumer group is serving nobody
+    zh: 消费组没有在处理任何用户
+  means:
+    en: >-
+      Buyers have waited 15 seconds for a consumer group that has no member. Or their messages are undelivered or being
+      retried, and the group has answered nobody for 30 seconds.
+    zh: 消费组没有在线的消费者，用户已等待 15 秒；或者用户的消息尚未投递或正在重试，而该消费组已有 30 秒没有处理任何用户。
+  steps:
+    - en: Run `reconciler status`. The summary at the top shows how many buyers are waiting, why, and what to do.
+      zh: 执行 `reconciler status`。开头几行会说明有多少人在等、原因和处理办法。
+    - en: If no order consumer is online, start one, or read the log of a running one to see why it has left its group. The messages are safe.
+      zh: 没有在线消费者时，启动订单消费者，或从运行中消费者的日志查看它退出消费组的原因。消息不会丢。
+    - en: Otherwise run `reconciler doctor`. If it names a wait in PostgreSQL, resolve that. If not, read the consumer's log.
+      zh: 否则执行 `reconciler doctor`。如果它指出 PostgreSQL 中存在等待，请解决该等待；如果没有，请查看消费者的日志。
+  wait:
+    en: No money is at risk, but until this is fixed, nobody gets an order.
+    zh: 没有资损风险，但在修复之前没有人能成单。
+
 SeckillBuyersWaiting:
   title:
     en: Buyers are waiting for their order

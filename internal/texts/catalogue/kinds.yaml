@@ -127,11 +127,11 @@ all_rejected:
     zh: 消费者拒绝了某个 SKU 或整个活动的所有用户
   means:
     en: >-
-      Since the last order of a SKU, or of the whole activity, the consumer has rejected at least 100 of its buyers over more than a minute.
-      These buyers have no order for their SKU, and the stock view, if there is one, does not show the SKU as sold out. The consumer may be
+      Since the last order of a SKU, or of the whole activity, the consumer has rejected at least 20 of its buyers, the first of them over 10 seconds ago.
+      These buyers have no order for their SKU. The SKU is on sale, and the stock view, if there is one, does not show it as sold out. The consumer may be
       mistaking an error, such as a duplicate key, for a reason to reject the buyer. A wave of bots looks the same. Nothing is halted: their
-      units go back on sale.
-    zh: 自某个 SKU 或整个活动的上一笔订单以来，消费者在超过一分钟的时间里拒绝了至少 100 名用户，而库存视图并未显示商城已售罄，这些用户也没有对应 SKU 的订单。消费者可能把主键冲突之类的异常当成了拒单理由。大批机器人刷单也会有同样的现象。释放未熔断，其库存会照常回补。
+      units go back on sale, and those buyers must buy again. The task notifies after a minute without an order.
+    zh: 自某个 SKU 或整个活动的上一笔订单以来，消费者拒绝了至少 20 名用户，最早的一次已过去 10 秒以上。该 SKU 仍在售，库存视图并未显示商城已售罄，这些用户也没有对应 SKU 的订单。消费者可能把主键冲突之类的异常当成了拒单理由。大批机器人刷单也会有同样的现象。释放未熔断，其库存会照常回补，这些用户需要重新抢购。持续一分钟没有订单时，任务会发出通知。
   steps:
     - en: 'See why it rejects these buyers: `reconciler report sale --activity {activity}`. If the consumer or its order function is faulty, fix it or roll it back.'
       zh: 查看拒单原因：`reconciler report sale --activity {activity}`。如果消费者或其下单函数有故障，请修复或回滚。
@@ -143,8 +143,8 @@ all_rejected:
         The task closes automatically once each affected SKU has a new order or has ended. If no stock is left for another
         order, close it yourself: `reconciler task resolve {task} --reason "what you found"`.
       zh: 每个受影响的 SKU 都再有订单生成或已结束后，任务会自动关闭。如果已无库存、不会再有订单，请手动关闭：`reconciler task resolve {task} --reason "排查结论"`。
-    - en: 'If the buyers are bots, dismiss the task for the whole activity: `reconciler task reject {task} --reason "why"`.'
-      zh: 如果被拒绝的是机器人，可对整个活动忽略此任务：`reconciler task reject {task} --reason "理由"`。
+    - en: 'If the rejections are intended, as for bots, dismiss the task: `reconciler task reject {task} --reason "why"`. The shop''s reason then opens no task in this or any later activity. If the shop gave none, only this activity is exempt.'
+      zh: 如果拒单符合预期（例如拦截机器人），可忽略此任务：`reconciler task reject {task} --reason "理由"`。此后商城的这一拒单原因在本活动及以后的活动中都不再生成任务。如果商城没有给出原因，则只对本活动生效。
   wait:
     en: Nothing is oversold, but nobody can buy while the consumer is faulty.
     zh: 不会超卖，但消费者故障期间没有人能买到。

@@ -234,6 +234,15 @@ consumer.unmeasured:
 consumer.deserted:
   en: '{what}, so buyers of activity {activity} would get no order'
   zh: '{what}，活动 {activity} 的用户将无法成单'
+consumer.unconsumed:
+  en: '{what}, and its backlog is {lag}'
+  zh: '{what}，积压 {lag} 条'
+wait.unserved:
+  en: Group `{group}` has a backlog, but has answered nobody for over 30 seconds
+  zh: 消费组 `{group}` 有积压，但已超过 30 秒没有处理任何用户
+task.shops_reason:
+  en: '{title}, with the reason `{reason}`'
+  zh: '{title}，原因是 `{reason}`'
 wait.offline:
   en: No consumer of group `{group}` is online
   zh: 消费组 `{group}` 没有在线的消费者

@@ -107,6 +107,17 @@ rebuild.backlog:
     backlog of {n}. Start or scale up the consumer, then approve again. If the consumer is idle because it filters these
     messages out, run `{command}`.
   zh: 未执行重建，否则新用户可能抢走排队用户的库存：消费组 `{group}` 仍积压 {n} 条消息。请启动消费者或为其扩容，然后再次批准。如果消费者因过滤掉这些消息而空闲，请执行 `{command}`。
+rebuild.no_consumer:
+  en: No consumer of group `{group}` is online. Start the order consumer, or new buyers will get no order.
+  zh: 消费组 `{group}` 没有在线的消费者。请启动订单消费者，否则新用户将无法成单。
+rebuild.needs_consumer:
+  en: No consumer of group `{group}` is online, and its backlog is {n}. Start the order consumer first, or the rebuild will be refused.
+  zh: 消费组 `{group}` 没有在线的消费者，积压 {n} 条消息。请先启动订单消费者，否则重建会被拒绝。
+rebuild.unconsumed:
+  en: >-
+    Nothing was rebuilt, because new buyers could take the units of queued ones: no consumer of group `{group}` is online, and it has a
+    backlog of {n}. Start the order consumer, then approve again. If no consumer will ever process these messages, run `{command}`.
+  zh: 未执行重建，否则新用户可能抢走排队用户的库存：消费组 `{group}` 没有在线的消费者，积压 {n} 条消息。请启动订单消费者，然后再次批准。如果这些消息永远不会被消费，请执行 `{command}`。
 rebuild.still_ordering:
   en: >-
     Nothing was rebuilt, because purchases keep arriving for the lost buckets. The gateways may use another Redis than
