@@ -32,7 +32,7 @@ func (p Progress) Text() texts.Text {
 
 // Confirmation says what the operator vouches for. Redis has lost the record by which the daemon would check it.
 func (p *Plan) Confirmation() texts.Text {
-	return texts.Say("rebuild.confirm", "redis", p.Redis, "postgres", p.Postgres)
+	return texts.Sentences(p.NoConsumer, texts.Say("rebuild.confirm", "redis", p.Redis, "postgres", p.Postgres))
 }
 
 // Summary counts the versions that were rebuilt, or in a preview can be.

@@ -32,6 +32,7 @@ type Plan struct {
 	Redis, Postgres string // the servers, for the operator to confirm
 	Versions        []*Version
 	Notes           []texts.Text // what is left to do after the rebuild
+	NoConsumer      texts.Text   // in a preview: the warning that the activity's consumer group has no member
 }
 
 // Version is a version of one SKU. Its numbers cover only the buckets that are rebuilt.
@@ -114,6 +115,9 @@ func (p *Plan) lost() (all []reservation.Scope) {
 func (b *Rebuilder) Preview(ctx context.Context, activityID string) (*Plan, error) {
 	p, err := b.readPlan(ctx, activityID)
 	if err != nil {
+		return nil, err
+	}
+	if err := b.previewConsumer(ctx, p); err != nil {
 		return nil, err
 	}
 	return p.withoutOrders(), nil

@@ -135,6 +135,8 @@ type run struct {
 	moved      []string // transfers that had moved units when the rebuild began; see [Version.legsToReplay]
 	restored   int      // holders processed so far, for the progress report
 	ignoredLag int64    // the backlog that [Overrides].IgnoreBacklog has skipped, for the audit trail
+
+	noConsumer texts.Text // the note that the wait has ended with an empty consumer group
 }
 
 // Run rebuilds all lost buckets of an activity, and returns the plan with the outcome of each version. A refused
@@ -176,6 +178,10 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 	}
 
 	r.noteOtherLosses(ctx)
+
+	if !r.noConsumer.IsZero() {
+		r.plan.Notes = append(r.plan.Notes, r.noConsumer)
+	}
 
 	return r.plan.withoutOrders(), nil
 }

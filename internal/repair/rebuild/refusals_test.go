@@ -207,7 +207,7 @@ func TestTheWaitForTheConsumer(t *testing.T) {
 	b := s.create("sku", 2)
 	s.lose(b[0])
 	for says, group := range map[string]worker.Group{
-		"backlog of 3":   {Lag: 3, OldestMS: time.Now().Add(-time.Hour).UnixMilli()},
+		"backlog of 3":   {Online: 1, Lag: 3, OldestMS: time.Now().Add(-time.Hour).UnixMilli()},
 		"backlog of 4":   {Lag: 4, Unread: "group_absent", Absent: true},
 		"broker_missing": {Unread: "broker_missing"},
 	} {

@@ -55,7 +55,7 @@ func newShop(t *testing.T, changes ...func(*config.Config)) *shop {
 	base.Config.Reconcile.Settle = time.Millisecond
 	base.Configure(changes...)
 
-	s := &shop{t: t, ctx: t.Context(), activity: stacktest.Scope(t).ActivityID, db: base.DB, backlog: func() worker.Group { return worker.Group{} }}
+	s := &shop{t: t, ctx: t.Context(), activity: stacktest.Scope(t).ActivityID, db: base.DB, backlog: func() worker.Group { return worker.Group{Online: 1} }}
 	s.redis, s.scripts = base.RedisClient()
 
 	var err error

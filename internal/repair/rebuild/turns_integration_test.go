@@ -34,9 +34,9 @@ func TestActivitiesShareTheirWaitsAndSellingOnesComeFirst(t *testing.T) {
 	var order []string
 	s.SetConsumers(backlogs(func(id string) worker.Group {
 		if id == behind && len(order) < 2 {
-			return worker.Group{Lag: 1, OldestMS: 1}
+			return worker.Group{Online: 1, Lag: 1, OldestMS: 1}
 		}
-		return worker.Group{}
+		return worker.Group{Online: 1}
 	}))
 	settles := 0
 	s.Progress = func(p rebuild.Progress) {
@@ -65,7 +65,7 @@ func TestABacklogThatReturnsBeforeTheTurnStopsTheRebuild(t *testing.T) {
 		s.lose(s.create("sku", 1)...)
 	}
 	for s.activity = range s.InTurn(s.ctx, all) {
-		s.backlog = func() worker.Group { return worker.Group{Lag: 2, OldestMS: 1} }
+		s.backlog = func() worker.Group { return worker.Group{Online: 1, Lag: 2, OldestMS: 1} }
 		_, err := s.run()
 		s.wantText(err, "backlog of 2")
 	}

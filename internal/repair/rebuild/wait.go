@@ -37,6 +37,8 @@ type wait struct {
 	drainedAt  time.Time // when stage 1 ended; zero until then
 	settling   bool      // it is in stage 2
 	ignoredLag int64     // the backlog that [Overrides].IgnoreBacklog has skipped
+
+	group worker.Group // as last read
 }
 
 // newWait starts a wait. It returns nil if no bucket lacks its keys, as when an earlier attempt has waited and created them.
@@ -95,6 +97,7 @@ func (r *run) awaitConsumer(ctx context.Context) (err error) {
 		pause, err := w.poll(ctx)
 		if err != nil || pause == 0 {
 			r.ignoredLag = w.ignoredLag
+			r.noConsumer = noConsumerText(w.group)
 			return err
 		}
 		if !schedule.Sleep(ctx, pause) {
@@ -136,7 +139,10 @@ func (w *wait) poll(ctx context.Context) (time.Duration, error) {
 // drained reports whether the consumer group has passed the messages from before the loss. Later ones do not count,
 // because other sales may share the topic.
 func (w *wait) drained(ctx context.Context) (bool, error) {
-	switch g := w.consumers.Backlog(ctx, w.plan.ActivityID); {
+	w.group = w.consumers.Backlog(ctx, w.plan.ActivityID)
+	command := Overrides{IgnoreBacklog: true, DiscardKeys: w.DiscardKeys}.command(w.plan.ActivityID)
+
+	switch g := w.group; {
 	case ctx.Err() != nil:
 		return false, context.Cause(ctx)
 	case unreadable(g):
@@ -146,8 +152,9 @@ func (w *wait) drained(ctx context.Context) (bool, error) {
 	case w.IgnoreBacklog:
 		w.ignoredLag = g.Lag
 		return true, nil
+	case g.Empty():
+		return false, &RefusedError{texts.Say("rebuild.unconsumed", "n", g.Lag, "group", g.Name, "command", command)}
 	case time.Now().After(w.until):
-		command := Overrides{IgnoreBacklog: true, DiscardKeys: w.DiscardKeys}.command(w.plan.ActivityID)
 		return false, &RefusedError{texts.Say("rebuild.backlog", "n", g.Lag, "group", g.Name, "command", command)}
 	default:
 		w.report(Wait, texts.Say("rebuild.queued", "n", g.Lag))
