@@ -250,7 +250,7 @@ var taskColumns = table.Row{"ID", "KIND", "SCOPE", "CAUSE", "COUNT", "STATE", "F
 func (a *app) taskRows(tasks []pgstore.Task) (rows []table.Row) {
 	for _, t := range tasks {
 		rows = append(rows, table.Row{
-			t.ID, t.Kind, orAll(t.Scope), t.Cause, t.Count, texts.Label(string(t.State)), a.stamp(t.FirstSeenAt), a.stamp(t.LastSeenAt),
+			t.ID, t.Kind, orAll(t.Scope), cmp.Or(t.ShopsReason(), t.Cause), t.Count, texts.Label(string(t.State)), a.stamp(t.FirstSeenAt), a.stamp(t.LastSeenAt),
 			texts.Kind(t.Kind, t.About()).Title,
 		})
 	}
@@ -311,8 +311,8 @@ func (a *app) taskFacts(t pgstore.Task, findings []reconcile.Finding) (rows []ta
 		}
 	}
 
-	add("CAUSE", causeText(t.Cause))
-	if t.Detail != "" {
+	add("CAUSE", cmp.Or(texts.Verbatim(t.ShopsReason()), causeText(t.Cause)))
+	if t.Detail != t.ShopsReason() {
 		add("DETAIL", oneLine(t.Detail))
 	}
 	add("STATE", texts.Label(string(t.State)))

@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/apitypes"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/repair/approval"
+	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -73,6 +74,9 @@ func (c *Console) taskRows(ctx context.Context, filter pgstore.TaskFilter) ([]ta
 type taskData struct {
 	taskRow
 
+	ShopsReason string // for rejecting buyers
+	ReportOf    string // the activity whose sale report lists the task's buyers
+
 	Findings    []reconcile.Finding // of the last reconciliation: they have the values of both sides
 	Halts       bool                // resolving it lifts a halt
 	EndsItself  bool                // only the daemon can resolve it
@@ -125,7 +129,10 @@ func (c *Console) task(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	data := taskData{
-		taskRow: rowOfTask(t), EndsItself: t.EndsOnlyItself(), Halts: t.LiftedByHand(),
+		taskRow: rowOfTask(t), EndsItself: t.EndsOnlyItself(), Halts: t.LiftedByHand(), ShopsReason: t.ShopsReason(),
+	}
+	if scope, err := reservation.ParseTag(t.Scope); err == nil && t.Kind == taskkind.TaskAllRejected {
+		data.ReportOf = scope.ActivityID
 	}
 	if data.Open {
 		if data.Findings, err = c.Daemon.Postgres.Runs.TaskFindings(r.Context(), t); err != nil {

@@ -3,25 +3,32 @@
 package daemon_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/dev/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/health/status"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 )
 
 // rejectBuyers rejects n buyers as reject_reservation does, one a second until now.
 func (s *sale) rejectBuyers(n int, namesScope bool) (ids []string) {
+	return s.rejectBecause("", n, namesScope)
+}
+
+func (s *sale) rejectBecause(reason string, n int, namesScope bool) (ids []string) {
 	for range n {
 		ids = append(ids, s.reserve(time.Hour))
 	}
 	s.exec(`UPDATE seckill.scope SET starts_at = now() - interval '1 hour'`)
-	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, claimed_at)
-		SELECT id, 'REJECTED', s.activity_id, s.sku_id, s.activity_version, s.bucket_id, now() - (n - 1) * interval '1 second'
+	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, claimed_at, reason)
+		SELECT id, 'REJECTED', s.activity_id, s.sku_id, s.activity_version, s.bucket_id, now() - (n - 1) * interval '1 second', nullif($5, '')
 		FROM unnest($1::text[]) WITH ORDINALITY AS r (id, n) LEFT JOIN seckill.scope AS s ON $2 AND (s.activity_id, s.sku_id) = ($3, $4)`,
-		ids, namesScope, s.scope.ActivityID, s.scope.SKUID)
+		ids, namesScope, s.scope.ActivityID, s.scope.SKUID, reason)
 	return ids
 }
 
@@ -33,7 +40,7 @@ func TestAShopThatRejectsEverybodyIsReported(t *testing.T) {
 		d = s.open()
 		return s, d, func(n int) []pgstore.Task {
 			t.Helper()
-			s.steps(d, daemon.JobImpact, daemon.JobEarlyRecovery)
+			s.steps(d, daemon.JobEarlyRecovery)
 			tasks := s.tasksOf(taskkind.TaskAllRejected)
 			if len(tasks) != n {
 				t.Fatalf("tasks %+v, want %d", tasks, n)
@@ -53,18 +60,22 @@ func TestAShopThatRejectsEverybodyIsReported(t *testing.T) {
 		"an order in between": {func(s *sale) {
 			s.rejectBuyers(150, true)
 			s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, claimed_at)
-				VALUES ('lucky', 'ORDER', $1, now() - interval '75 seconds')`, s.scope.ActivityID)
+				VALUES ('lucky', 'ORDER', $1, now() - interval '15 seconds')`, s.scope.ActivityID)
 		}, 0},
 		"the stock row has run out": {func(s *sale) {
 			s.rejectBuyers(100, true)
 			s.exec(`UPDATE shop.stock SET sold = total`)
+		}, 0},
+		"the sale is paused": {func(s *sale) {
+			s.rejectBuyers(100, true)
+			s.exec(`UPDATE seckill.scope SET state = 'PAUSED'`)
 		}, 0},
 		"the sale was full": {func(s *sale) {
 			s.rejectBuyers(100, true)
 			s.exec(`ALTER TABLE seckill.reservation_claim DISABLE TRIGGER guard_row; UPDATE seckill.reservation_claim SET reason = 'sale_is_full'`)
 		}, 0},
 		"a buyer has an order in another version": {func(s *sale) {
-			user := s.hash(s.rejectBuyers(100, true)[50])["user_id"]
+			user := s.hash(s.rejectBuyers(20, true)[10])["user_id"]
 			s.exec(`ALTER TABLE shop.orders DISABLE TRIGGER ALL`) // so that the order has no recent claim
 			s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)
 				VALUES ('old', 'old', 'old', $1, $2, 0, 0, $3)`, s.scope.ActivityID, s.scope.SKUID, user)
@@ -78,22 +89,88 @@ func TestAShopThatRejectsEverybodyIsReported(t *testing.T) {
 			t.Parallel()
 			s, d, _ := start(t)
 			c.stage(s)
-			if s.steps(d, daemon.JobImpact); len(s.tasksOf(taskkind.TaskAllRejected)) != c.tasks {
+			s.steps(d, daemon.JobEarlyRecovery)
+
+			if len(s.tasksOf(taskkind.TaskAllRejected)) != c.tasks {
 				t.Errorf("tasks %v, want %d", s.tasks(), c.tasks)
 			}
 		})
 	}
 	t.Run("until the next order", func(t *testing.T) {
 		t.Parallel()
-		s, _, want := start(t)
-		s.rejectBuyers(99, true)
+		s, d, want := start(t)
+		s.rejectBecause("no `coupon`", 19, true)
 		want(0)
-		s.rejectBuyers(1, true)
-		if first, again := want(1)[0], want(1)[0]; first.ID != again.ID || first.Count != 100 || !first.Notifies() {
-			t.Errorf("first %+v, then %+v", first, again)
+
+		s.rejectBecause("no `coupon`", 1, true)
+		first := want(1)[0]
+		h := d.StatusSummary(t.Context())
+
+		named := slices.ContainsFunc(h.Todo, func(p status.Problem) bool { return strings.Contains(p.Title.EN, "with the reason `no  coupon `") })
+		if first.Count != 20 || first.Notifies() || h.Level == status.Good || !named {
+			t.Errorf("after 20 buyers: %+v, %s: %+v", first, h.Level, h.Todo)
 		}
+
+		s.rejectBuyers(70, true)
+
+		if again := want(1)[0]; first.ID != again.ID || again.Count != 90 || !again.Notifies() {
+			t.Errorf("after a minute: %+v", again)
+		}
+
 		s.ordered()
 		want(0)
+	})
+	t.Run("not for the buyers before a restock", func(t *testing.T) {
+		t.Parallel()
+
+		s, _, want := start(t)
+		s.rejectBuyers(100, true)
+		s.exec(`UPDATE shop.stock SET sold = total`)
+		want(0)
+
+		s.exec(`UPDATE shop.stock SET sold = 0`)
+		want(0)
+	})
+	t.Run("a routine reason notifies later", func(t *testing.T) {
+		t.Parallel()
+
+		s, _, want := start(t)
+		s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, reason, activity_id, sku_id, claimed_at)
+			SELECT 'earlier' || n, CASE n % 5 WHEN 0 THEN 'ORDER' ELSE 'REJECTED' END, CASE WHEN n % 5 > 0 THEN 'stranger' END, $1, $2,
+			       now() - interval '10 minutes' + n * interval '1 second'
+			FROM generate_series(1, 50) AS n`, s.scope.ActivityID, s.scope.SKUID)
+		s.rejectBecause("stranger", 99, true)
+
+		if task := want(1)[0]; task.Notifies() {
+			t.Errorf("after 99 strangers: %+v", task)
+		}
+
+		s.rejectBecause("stranger", 1, true)
+
+		if task := want(1)[0]; !task.Notifies() {
+			t.Errorf("after 100: %+v", task)
+		}
+	})
+	t.Run("a dismissed reason stays dismissed", func(t *testing.T) {
+		t.Parallel()
+
+		s, d, want := start(t)
+		s.rejectBecause("bot", 30, true)
+
+		if err := d.Postgres.Tasks.Reject(t.Context(), want(1)[0].ID, "ann", "bots"); err != nil {
+			t.Fatal(err)
+		}
+
+		later := s.beside(200)
+		later.rejectBecause("bot", 30, true)
+		s.steps(s.open(), daemon.JobEarlyRecovery) // it has no cached registry
+		want(0)
+
+		s.rejectBecause("timeout", 20, true)
+
+		if task := want(1)[0]; task.ShopsReason() != "timeout" || task.Count != 20 {
+			t.Errorf("another reason: %+v", task)
+		}
 	})
 	t.Run("until it is dismissed", func(t *testing.T) {
 		t.Parallel()

@@ -40,7 +40,7 @@ func newThreeSKUs(t *testing.T) threeSKUs {
 // wantAffected makes a pass, and checks that one task lists the SKUs. Without any, it checks that no task is open.
 func (s threeSKUs) wantAffected(skus ...*sale) pgstore.Task {
 	s.a.t.Helper()
-	s.a.steps(s.daemon, daemon.JobImpact)
+	s.a.steps(s.daemon, daemon.JobEarlyRecovery)
 
 	want := make([]string, len(skus))
 	for i, sku := range skus {
@@ -106,7 +106,7 @@ func TestASKUHasTheExemptionsOfAnActivity(t *testing.T) {
 	t.Parallel()
 
 	s := newThreeSKUs(t)
-	s.a.rejectBuyers(99, true)
+	s.a.rejectBuyers(19, true)
 	s.b.rejectBuyers(100, true)
 	s.b.exec(`UPDATE shop.stock SET sold = total WHERE sku_id = 'b'`)
 	s.c.rejectBuyers(100, true)
@@ -132,17 +132,17 @@ func TestOnlyLaterRejectionsReopenAllRejected(t *testing.T) {
 	t.Parallel()
 
 	s := newThreeSKUs(t)
-	s.a.rejectBuyers(70, true)
-	s.b.rejectBuyers(70, true)
+	s.a.rejectBuyers(15, true)
+	s.b.rejectBuyers(15, true)
 	s.a.resolve(s.wantAffected(s.a, s.b))
 	s.wantAffected()
 
-	// Another 100 buyers come within the next 100 seconds.
-	for i := range 100 {
+	// Another 20 buyers come within the next 20 seconds.
+	for i := range 20 {
 		s.a.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, claimed_at) VALUES ($1, 'REJECTED', now() + $2::interval)`,
 			s.b.reserve(time.Hour), time.Duration(i)*time.Second)
 
-		if i == 98 {
+		if i == 18 {
 			s.wantAffected()
 		}
 	}

@@ -31,7 +31,7 @@ func (d *Daemon) detectors() []detector {
 		{name: taskkind.LeftoverWatch, jobs: []string{JobImpact}},
 		{name: taskkind.ViewWatch, jobs: []string{JobImpact}, review: watchViews},
 		{name: taskkind.GatewayWatch, jobs: []string{JobImpact}, review: watchGateways},
-		{name: taskkind.RejectionWatch, jobs: []string{JobImpact}, review: d.consumerWatch.ReviewAllRejected},
+		{name: taskkind.RejectionWatch, jobs: []string{JobEarlyRecovery}, review: d.consumerWatch.ReviewAllRejected},
 		{name: taskkind.SoldOutWatch, jobs: []string{JobProbe}},
 		{name: taskkind.SanityChecks, jobs: []string{JobProbe}, review: d.sanityChecks.Review},
 		{name: taskkind.ConsumerWatch, jobs: []string{JobEarlyRecovery}},

@@ -17,12 +17,12 @@ import (
 	"github.com/seckill/reconciler/reconcile"
 )
 
-// Two detectors of one job each have a problem to report, and PostgreSQL refuses the task of one.
+// Two detectors each have a problem to report, and PostgreSQL refuses the task of one.
 func TestAFailingDetectorIsReportedAndStopsNothing(t *testing.T) {
 	t.Parallel()
-	for failing, kinds := range map[taskkind.Closer]struct{ refused, opened string }{
-		taskkind.StockRowWatch:  {reconcile.CheckOffersTooMany, taskkind.TaskAllRejected},
-		taskkind.RejectionWatch: {taskkind.TaskAllRejected, reconcile.CheckOffersTooMany},
+	for failing, kinds := range map[taskkind.Closer]struct{ job, refused, opened string }{
+		taskkind.StockRowWatch:  {daemon.JobImpact, reconcile.CheckOffersTooMany, taskkind.TaskAllRejected},
+		taskkind.RejectionWatch: {daemon.JobEarlyRecovery, taskkind.TaskAllRejected, reconcile.CheckOffersTooMany},
 	} {
 		t.Run(string(failing), func(t *testing.T) {
 			t.Parallel()
@@ -33,29 +33,26 @@ func TestAFailingDetectorIsReportedAndStopsNothing(t *testing.T) {
 
 			s.serve()
 
-			var harms pgstore.Job
+			var record pgstore.Job
 			s.eventually(patience, func() error {
 				jobs, err := s.operator().Jobs.List(t.Context())
-				i := slices.IndexFunc(jobs, func(j pgstore.Job) bool { return j.Name == daemon.JobImpact })
-				if i < 0 {
-					return fmt.Errorf("the job has not run: %w", err)
+				i := slices.IndexFunc(jobs, func(j pgstore.Job) bool { return j.Name == kinds.job })
+				if i < 0 || len(s.tasksOf(kinds.opened)) == 0 {
+					return fmt.Errorf("the job has not run, or no task %s is among %v: %w", kinds.opened, s.tasks(), err)
 				}
-				harms = jobs[i]
+				record = jobs[i]
 				return nil
 			})
 
-			if harms.LastSuccessAt.IsZero() || !strings.HasPrefix(harms.LastError, "detector "+string(failing)) {
-				t.Errorf("the job's record is %+v", harms)
-			}
-			if len(s.tasksOf(kinds.opened)) == 0 {
-				t.Errorf("no task %s among %v", kinds.opened, s.tasks())
+			if record.LastSuccessAt.IsZero() || !strings.HasPrefix(record.LastError, "detector "+string(failing)) {
+				t.Errorf("the job's record is %+v", record)
 			}
 
 			summary := s.open().StatusSummary(t.Context())
 			if !slices.Contains(summary.Conditions, status.Condition{Type: status.UnitsUnsold, Status: "false"}) {
 				t.Errorf("the stock was not measured: %+v", summary.Conditions)
 			}
-			if !strings.Contains(fmt.Sprint(summary.Troubles()), "A detector of the job `harms` has failed") {
+			if !strings.Contains(fmt.Sprint(summary.Troubles()), "A detector of the job `"+kinds.job+"` has failed") {
 				t.Errorf("nobody is notified: %v", summary.Troubles())
 			}
 		})

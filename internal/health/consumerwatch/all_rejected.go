@@ -33,13 +33,15 @@ type rejectionReview struct {
 	onSale  map[string][]pgstore.RegisteredScope // all buckets of each SKU that has not ended
 	task    *pgstore.Task                        // the activity's open one
 
+	dismissed dismissals
+
 	rejecting map[string]bool // the SKUs with a recent rejection
 	unnamed   map[string]bool // those of them whose claims name no SKU
 }
 
 // A verdict is what becomes of an activity's task.
 type verdict struct {
-	report   reservation.TaskReport // it has a count only if there are new buyers to report
+	report   reservation.TaskReport // it has a count only if buyers are being rejected, and a sample once it notifies
 	affected []string               // a bucket of each SKU whose order the task waits for
 	over     bool
 }
@@ -63,7 +65,12 @@ func (d *Detector) ReviewAllRejected(ctx context.Context) error {
 		return err
 	}
 
-	reviews := d.activitiesOnSale(registered, evaluation.StartedAt)
+	dismissed, err := d.readDismissals(ctx)
+	if err != nil {
+		return err
+	}
+
+	reviews := d.activitiesOnSale(registered, dismissed, evaluation.StartedAt)
 	errs := []error{d.noteRejecting(ctx, reviews, newest)}
 
 	var over []pgstore.Task
@@ -110,14 +117,15 @@ func (d *Detector) keepOpen(ctx context.Context, evaluation *pgstore.Evaluation,
 }
 
 // activitiesOnSale prepares a review of each activity that has not ended.
-func (d *Detector) activitiesOnSale(registered []pgstore.RegisteredScope, now time.Time) map[string]*rejectionReview {
+func (d *Detector) activitiesOnSale(registered []pgstore.RegisteredScope, dismissed dismissals, now time.Time) map[string]*rejectionReview {
 	reviews := map[string]*rejectionReview{}
 
 	for _, bucket := range registered {
 		id := bucket.Scope.ActivityID
 		if reviews[id] == nil {
 			reviews[id] = &rejectionReview{
-				Detector: d, id: id, now: now, onSale: map[string][]pgstore.RegisteredScope{}, rejecting: map[string]bool{}, unnamed: map[string]bool{},
+				Detector: d, id: id, now: now, dismissed: dismissed,
+				onSale: map[string][]pgstore.RegisteredScope{}, rejecting: map[string]bool{}, unnamed: map[string]bool{},
 			}
 		}
 
@@ -178,14 +186,23 @@ func (r *rejectionReview) judge(ctx context.Context) (verdict, error) {
 		return verdict{}, err
 	}
 
-	buyers, err := r.rejectedBuyers(ctx, affected)
+	runs, err := r.firingRuns(ctx)
 	if err != nil {
 		return verdict{}, err
 	}
 
-	report := reservation.TaskReport{Kind: taskkind.TaskAllRejected, Cause: causeRejectedByClaim, Count: len(buyers)}
-	for _, buyer := range buyers {
-		report.Sample = append(report.Sample, buyer.ID)
+	notifies, err := r.anyNotifies(ctx, runs)
+	if err != nil {
+		return verdict{}, err
+	}
+
+	buyers := buyersOf(runs)
+
+	report := reservation.TaskReport{Kind: taskkind.TaskAllRejected, Cause: causeRejectedByClaim, Count: len(buyers), Detail: commonestReason(buyers)}
+	if notifies {
+		for _, buyer := range buyers {
+			report.Sample = append(report.Sample, buyer.ID)
+		}
 	}
 
 	if r.task != nil { // an activity has one task
@@ -239,14 +256,13 @@ func (r *rejectionReview) stillAffected(ctx context.Context) (affected map[strin
 	return affected, len(affected) == 0, err
 }
 
-// rejectedBuyers returns the buyers for whom the task fires, other than those of the SKUs that it lists already.
-func (r *rejectionReview) rejectedBuyers(ctx context.Context, listed map[string]string) ([]rejection, error) {
-	skus := slices.DeleteFunc(slices.Collect(maps.Keys(r.rejecting)), func(sku string) bool { return listed[sku] != "" })
-	if len(skus) == 0 {
+// firingRuns returns the runs for which the task fires: those of single SKUs, and then that of the whole activity.
+func (r *rejectionReview) firingRuns(ctx context.Context) ([]run, error) {
+	if len(r.rejecting) == 0 {
 		return nil, nil
 	}
 
-	known, err := r.operatorKnows(ctx, r.id, pgstore.ScopesOf(r.buckets))
+	known, err := r.operatorKnows(ctx)
 	if err != nil || known {
 		return nil, err
 	}
@@ -256,25 +272,41 @@ func (r *rejectionReview) rejectedBuyers(ctx context.Context, listed map[string]
 		return nil, err
 	}
 
-	buyers, err := r.rejectedInSKUs(ctx, skus, since)
-	if err != nil || r.task != nil {
-		return buyers, err
+	runs, err := r.rejectedInSKUs(ctx, slices.Collect(maps.Keys(r.rejecting)), since)
+	if err != nil {
+		return nil, err
 	}
 
 	ofActivity, err := r.rejectedInActivity(ctx, since)
-	fired := rejectionsBySKU(buyers)
+	if ofActivity != nil {
+		runs = append(runs, ofActivity)
+	}
 
-	return append(buyers, slices.DeleteFunc(ofActivity, func(b rejection) bool { return fired[b.Scope.SKUID] != nil })...), err
+	return runs, err
+}
+
+// buyersOf lists each rejection once, although the run of the activity overlaps those of its SKUs.
+func buyersOf(runs []run) []rejection {
+	listed := map[reservation.Ref]bool{}
+
+	return slices.DeleteFunc(slices.Concat(runs...), func(r rejection) bool {
+		repeated := listed[r.Ref]
+		listed[r.Ref] = true
+
+		return repeated
+	})
+}
+
+func (r *rejectionReview) startsAt() time.Time {
+	return slices.MinFunc(r.buckets, func(a, b pgstore.RegisteredScope) int { return a.StartsAt.Compare(b.StartsAt) }).StartsAt
 }
 
 // countsFrom is the start of the activity, or the time when an operator last resolved its task.
 func (r *rejectionReview) countsFrom(ctx context.Context) (time.Time, error) {
-	first := slices.MinFunc(r.buckets, func(a, b pgstore.RegisteredScope) int { return a.StartsAt.Compare(b.StartsAt) })
-
 	resolvedAt, err := r.Postgres.Tasks.LastResolvedByOperator(ctx, taskkind.TaskAllRejected, pgstore.ScopesOf(r.buckets))
-	if resolvedAt.After(first.StartsAt) {
+	if resolvedAt.After(r.startsAt()) {
 		return resolvedAt, err
 	}
 
-	return first.StartsAt, err
+	return r.startsAt(), err
 }

@@ -24,12 +24,13 @@ func TestRejectingEverybodyTakesEnoughBuyersAndTime(t *testing.T) {
 		rejections []rejection
 		buyers     int
 	}{
-		"nobody":             {nil, 0},
-		"100 buyers in 61 s": {rejected(100, 100, 61*time.Second), 100},
-		"99 buyers":          {rejected(99, 99, time.Hour), 0},
-		"a burst":            {rejected(2000, 2000, time.Minute), 0},
-		"99 who retry":       {rejected(2000, 99, time.Hour), 0},
-		"100 who retry":      {rejected(2000, 100, 61*time.Second), 100},
+		"nobody":              {nil, 0},
+		"20 buyers in 10 s":   {rejected(20, 20, 10*time.Second), 20},
+		"19 buyers":           {rejected(19, 19, time.Hour), 0},
+		"a burst":             {rejected(2000, 2000, 9*time.Second), 0},
+		"a burst, 10 s later": {aged(rejected(20, 20, 0), 10*time.Second), 20},
+		"19 who retry":        {rejected(2000, 19, time.Hour), 0},
+		"20 who retry":        {rejected(2000, 20, 10*time.Second), 20},
 	} {
 		if got := len(rejectsEverybody(c.rejections)); got != c.buyers {
 			t.Errorf("%s: %d buyers, want %d", name, got, c.buyers)
@@ -37,20 +38,73 @@ func TestRejectingEverybodyTakesEnoughBuyersAndTime(t *testing.T) {
 	}
 }
 
+func aged(rejections []rejection, by time.Duration) []rejection {
+	for i := range rejections {
+		rejections[i].age += by
+	}
+
+	return rejections
+}
+
+func because(reason string, rejections []rejection) run {
+	for i := range rejections {
+		rejections[i].reason = reason
+	}
+
+	return rejections
+}
+
+func TestWhenARunNotifies(t *testing.T) {
+	t.Parallel()
+
+	members := map[string]int{"stranger": 8, "": 2}
+
+	for name, c := range map[string]struct {
+		run         run
+		ordersAfter map[string]int
+		want        bool
+	}{
+		"after a minute":             {because("error", rejected(20, 20, time.Minute)), nil, true},
+		"before":                     {because("error", rejected(2000, 2000, 59*time.Second)), nil, false},
+		"a routine reason":           {because("stranger", rejected(99, 99, time.Hour)), members, false},
+		"too often even for that":    {because("stranger", rejected(100, 100, time.Minute)), members, true},
+		"a new reason":               {because("error", rejected(20, 20, time.Minute)), members, true},
+		"the same failure again":     {because("error", rejected(20, 20, time.Minute)), map[string]int{"error": 1}, true},
+		"a reason that was rare":     {because("risk", rejected(20, 20, time.Minute)), map[string]int{"risk": 10, "": 90}, true},
+		"no reason is never routine": {because("", rejected(20, 20, time.Minute)), map[string]int{"": 90}, true},
+	} {
+		if got := c.run.notifies(routineReasons(c.ordersAfter)); got != c.want {
+			t.Errorf("%s: notifies: %t", name, got)
+		}
+	}
+}
+
 // The sale is slow, so that only the number of buyers keeps it quiet.
 func TestASaleThatRejectsAtRandomStaysQuiet(t *testing.T) {
 	t.Parallel()
+
 	random := seeded.Rand(t)
+
 	for _, percent := range []int{10, 20, 30, 40, 50, 60, 70, 80, 100} {
-		sinceOrder, longest := 0, 0
-		for range 100_000 {
-			if sinceOrder++; random.IntN(100) >= percent {
-				sinceOrder = 0
+		ordersAfter := map[string]int{}
+		sinceOrder := 0
+		longest := 0
+
+		for range 10_000 {
+			if random.IntN(100) < percent {
+				sinceOrder++
+				longest = max(longest, sinceOrder)
+
+				continue
 			}
-			longest = max(longest, sinceOrder)
+
+			ordersAfter[strings.Repeat("stranger", min(sinceOrder, 1))]++
+			sinceOrder = 0
 		}
-		if fires := rejectsEverybody(rejected(longest, longest, time.Hour)) != nil; fires != (percent == 100) {
-			t.Errorf("rejecting %d%%: %d buyers in a row, fires: %t", percent, longest, fires)
+
+		worst := rejectsEverybody(because("stranger", rejected(longest, longest, time.Hour)))
+		if notifies := worst != nil && worst.notifies(routineReasons(ordersAfter)); notifies != (percent == 100) {
+			t.Errorf("rejecting %d%%: %d buyers in a row, notifies: %t", percent, longest, notifies)
 		}
 	}
 }

@@ -49,6 +49,8 @@ type Detector struct {
 	repeats repeats
 	mu      sync.Mutex
 	checked map[int]checked // by consumer group
+
+	emptyRows emptyRows
 }
 
 // buckets holds unanswered reservations, by bucket.

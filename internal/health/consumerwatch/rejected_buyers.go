@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/rules/taskkind"
-	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -19,13 +17,13 @@ import (
 // Rejections that exist only in Redis belong to rejection_storm instead, in rejections.go.
 //
 // The cheap steps come first: count the claims since the last order, read their buyers from Redis, and then drop the
-// rejections that a healthy shop would also make. The threshold must be met after each step.
+// rejections that a healthy shop would also make (expected_rejections.go). The threshold must be met after each step.
 
 const (
-	// all_rejected fires once rejectedBuyersToFire distinct buyers are rejected, over more than rejectingFor, in one run.
+	// all_rejected fires once rejectedBuyersToFire distinct buyers are rejected in one run, which began rejectingFor ago.
 	// A run is the rejections of a SKU or an activity since its last order.
-	rejectedBuyersToFire = 100
-	rejectingFor         = time.Minute
+	rejectedBuyersToFire = 20
+	rejectingFor         = 10 * time.Second
 
 	// rejectionsRead is how many rejections are read from each end of a run of them.
 	rejectionsRead = 1000
@@ -38,21 +36,33 @@ type rejection struct {
 	reservation.Ref
 	userID string
 	age    time.Duration
+	reason string // the shop's; empty if it gave none
 }
 
-// rejectsEverybody judges the rejections of an activity or a SKU since its last order, newest first. It returns one for each buyer,
-// or none if they are too few or too brief. So 100 buyers over two minutes fire the task. The same buyers within 30 seconds do not,
-// and neither do 500 rejections of 5 buyers.
-func rejectsEverybody(rejections []rejection) (byBuyer []rejection) {
+// A run is the first rejection of each buyer since the last order, newest first.
+type run []rejection
+
+func (r run) lasted() time.Duration { return lastedSince(r[len(r)-1].age, r[0].age) }
+
+// lastedSince is the time from the oldest claim until now, or until the newest if the clock has gone back since.
+func lastedSince(oldestAge, newestAge time.Duration) time.Duration {
+	return oldestAge - min(newestAge, 0)
+}
+
+// rejectsEverybody judges the rejections of an activity or a SKU since its last order, newest first. It returns nil if they
+// are too few or too recent. So 20 buyers fire the task 10 seconds after the first of them, and 500 rejections of 5 buyers never do.
+func rejectsEverybody(rejections []rejection) (byBuyer run) {
 	seen := map[string]bool{}
-	for _, r := range rejections {
+	for _, r := range slices.Backward(rejections) {
 		if !seen[r.userID] {
 			seen[r.userID] = true
 			byBuyer = append(byBuyer, r)
 		}
 	}
 
-	if len(byBuyer) < rejectedBuyersToFire || rejections[len(rejections)-1].age-rejections[0].age <= rejectingFor {
+	slices.Reverse(byBuyer)
+
+	if len(byBuyer) < rejectedBuyersToFire || byBuyer.lasted() < rejectingFor {
 		return nil
 	}
 
@@ -60,7 +70,7 @@ func rejectsEverybody(rejections []rejection) (byBuyer []rejection) {
 }
 
 // rejectedInActivity applies [rejectsEverybody] to the whole activity. A healthy one costs two short queries.
-func (r *rejectionReview) rejectedInActivity(ctx context.Context, since time.Time) ([]rejection, error) {
+func (r *rejectionReview) rejectedInActivity(ctx context.Context, since time.Time) (run, error) {
 	since, _, err := r.Postgres.LastOrder(ctx, r.id, since)
 	if err != nil {
 		return nil, err
@@ -81,7 +91,7 @@ func (r *rejectionReview) rejectedInActivity(ctx context.Context, since time.Tim
 }
 
 // rejectedInSKUs applies [rejectsEverybody] to each of the SKUs. They share every query.
-func (r *rejectionReview) rejectedInSKUs(ctx context.Context, skus []string, since time.Time) ([]rejection, error) {
+func (r *rejectionReview) rejectedInSKUs(ctx context.Context, skus []string, since time.Time) ([]run, error) {
 	runs, err := r.runsSinceOrder(ctx, skus, since)
 	if err != nil {
 		return nil, err
@@ -100,12 +110,17 @@ func (r *rejectionReview) rejectedInSKUs(ctx context.Context, skus []string, sin
 
 	rejections, err := r.unexplainedOf(ctx, &search)
 
-	var buyers []rejection
-	for _, ofSKU := range rejectionsBySKU(rejections) {
-		buyers = append(buyers, rejectsEverybody(ofSKU)...)
+	bySKU := rejectionsBySKU(rejections)
+
+	var firing []run
+
+	for _, sku := range slices.Sorted(maps.Keys(bySKU)) {
+		if buyers := rejectsEverybody(bySKU[sku]); buyers != nil {
+			firing = append(firing, buyers)
+		}
 	}
 
-	return buyers, err
+	return firing, err
 }
 
 // runsSinceOrder returns the claims that may be each SKU's rejections since its last order, newest first. It leaves out the
@@ -190,7 +205,7 @@ func withYounger(claims, others []pgstore.RecentClaim, age time.Duration) []pgst
 
 // mayFire reports whether claims, newest first, are enough to ask Redis for their buyers.
 func mayFire(claims []pgstore.RecentClaim) bool {
-	return len(claims) >= rejectedBuyersToFire && claims[len(claims)-1].Age-claims[0].Age > rejectingFor
+	return len(claims) >= rejectedBuyersToFire && lastedSince(claims[len(claims)-1].Age, claims[0].Age) >= rejectingFor
 }
 
 func rejectionsBySKU(rejections []rejection) map[string][]rejection {
@@ -200,30 +215,6 @@ func rejectionsBySKU(rejections []rejection) map[string][]rejection {
 	}
 
 	return grouped
-}
-
-// unexplainedOf reads the rejections that count, newest first.
-func (r *rejectionReview) unexplainedOf(ctx context.Context, search *claimSearch) ([]rejection, error) {
-	if len(search.refs) == 0 {
-		return nil, nil
-	}
-
-	rejections, err := r.readRejections(ctx, search)
-	if err != nil || rejectsEverybody(rejections) == nil {
-		return nil, err
-	}
-
-	return r.unexplained(ctx, r.id, rejections)
-}
-
-// operatorKnows reports whether the task was dismissed in any bucket of the activity, or would repeat its rejection_storm.
-func (d *Detector) operatorKnows(ctx context.Context, id string, scopes []reservation.Scope) (bool, error) {
-	dismissed, err := d.Postgres.Tasks.DismissedAgo(ctx, reservation.Task{Kind: taskkind.TaskAllRejected, Cause: causeRejectedByClaim}, scopes)
-	if err != nil || len(dismissed) > 0 {
-		return true, err
-	}
-	storms, err := d.Postgres.Tasks.List(ctx, pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{rejectionTask.Kind}, ActivityID: id, Limit: 1})
-	return len(storms) > 0, err
 }
 
 // A claimSearch lists where the reservations of claims may be, since a claim names no buyer.
@@ -255,7 +246,7 @@ func (d *Detector) readRejections(ctx context.Context, search *claimSearch) ([]r
 
 	err := d.readMembers(ctx, search.refs, func(m reservation.Member) {
 		if m.Reservation.UserID != "" {
-			found = append(found, rejection{reservation.Ref{Scope: m.Scope, ID: m.ID}, m.Reservation.UserID, search.claims[m.ID].Age})
+			found = append(found, rejection{Ref: reservation.Ref{Scope: m.Scope, ID: m.ID}, userID: m.Reservation.UserID, age: search.claims[m.ID].Age})
 		}
 	})
 
@@ -274,36 +265,4 @@ func fromBothEnds(claims []pgstore.RecentClaim) []pgstore.RecentClaim {
 		}
 	}
 	return alternating
-}
-
-// unexplained drops the rejections for which a healthy shop has a reason: the buyer has an order for the SKU, or its stock
-// row has run out.
-func (d *Detector) unexplained(ctx context.Context, id string, rejections []rejection) ([]rejection, error) {
-	buyerOf := func(r rejection) worker.SKUBuyer { return worker.SKUBuyer{SKUID: r.Scope.SKUID, UserID: r.userID} }
-	buyers := map[worker.SKUBuyer]bool{}
-	versions := map[reservation.VersionID]bool{}
-
-	for _, r := range rejections {
-		buyers[buyerOf(r)] = true
-		versions[r.Scope.VersionID()] = true
-	}
-
-	stocks, err := d.Postgres.Stocks(ctx, slices.Collect(maps.Keys(versions)))
-	if err != nil {
-		return nil, err
-	}
-
-	served, err := d.Postgres.BuyersWithOrders(ctx, id, slices.Collect(maps.Keys(buyers)))
-	if err != nil {
-		return nil, err
-	}
-
-	for _, b := range served {
-		delete(buyers, b)
-	}
-
-	return slices.DeleteFunc(rejections, func(r rejection) bool {
-		stock := stocks[r.Scope.VersionID()]
-		return !buyers[buyerOf(r)] || (stock.HasRow && stock.Row.Unsold() <= stock.Overdraft)
-	}), nil
 }

@@ -31,7 +31,7 @@ type Notification int
 const (
 	AtOnce Notification = iota
 	Silent
-	// WithSample: only once it has a sample, which says what has failed.
+	// WithSample: only once it has a sample, which its detector adds when it is sure what has failed.
 	WithSample
 	// AfterMaintenance: after [MaintenanceLasts], or as soon as it has a detail, which says what was lost.
 	AfterMaintenance
@@ -53,6 +53,8 @@ const (
 	PermanentIfRejected
 	// PermanentIfResolved: for its scope. This overrules a halt, which cannot be rejected.
 	PermanentIfResolved
+	// OfReason: if it is rejected, the detector disregards the shop's reason in every activity, until the task is purged.
+	OfReason
 	// Refused: no operator can resolve or reject it.
 	Refused
 )

@@ -79,8 +79,8 @@ var table = []struct {
 	{"rejection_storm/rejected_in_redis", Traits{Closer: ConsumerWatch, Dismissal: Temporary}},
 	{TaskAllRejected, Traits{
 		Severity: Error, Risk: BuyersWait, Closer: RejectionWatch,
-		Dismissal: PermanentIfRejected, DelaysNobody: true,
-		Compares: "harms: the rejected buyers of an activity, and of each SKU, with its last order",
+		Notifies: WithSample, Dismissal: OfReason, DelaysNobody: true,
+		Compares: "first-look: the rejected buyers of an activity, and of each SKU, with its last order",
 	}},
 
 	// The gateway service. Its reports are advisory, so they explain no other problem.
