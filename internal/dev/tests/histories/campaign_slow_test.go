@@ -241,7 +241,9 @@ func (c *campaign) pass(span time.Duration) {
 		if c.second()%pollInterval == 0 {
 			c.exec(`UPDATE seckill.lease SET heartbeat_at = now()`)
 			if !c.killed.Load() {
-				c.judgeAllClear(c.summary())
+				h := c.summary()
+				c.judgeAllClear(h)
+				c.judgeQueue(h)
 			}
 		}
 	}

@@ -32,7 +32,7 @@ type event struct {
 const faultTimes = "for=40s|200s|300s"
 
 // events are the steps of a simulation, beside "wait 90s", "offer", which adds the units that `status` advises,
-// and "harmed KIND" and "reported CONDITION", which say what must have been seen.
+// and "harmed KIND", "unserved WAY", "reported CONDITION" and "quiet", which say what must have been seen.
 var events = map[string]event{
 	// Trade.
 	"rush":   {do: rush, draws: []string{"n=30|200"}},
@@ -68,8 +68,8 @@ var events = map[string]event{
 	"restart":  {do: restartDaemon, draws: []string{"after=1s|1s|1000h", "killed=|1|3"}, cause: shown},
 
 	// Faults. Each ends after its time, or when the operator looks into it.
-	"consumer":  {do: func(d *simulation, s step) string { return d.begin(s, func() {}) }, draws: []string{faultTimes}},
-	"skip":      {do: skipMessages, draws: []string{"fault=dropped_by_consumer|reject_without_claim", "for=10s|40s"}},
+	"consumer":  {do: stopConsumer, draws: []string{faultTimes, "members=|idle"}},
+	"skip":      {do: skipMessages, draws: []string{"fault=dropped_by_consumer|reject_without_claim|reject_with_claim", "for=10s|40s|60s"}},
 	"unopen":    {do: revertState, draws: []string{faultTimes}},
 	"broker":    {do: stopBroker, draws: []string{faultTimes}},
 	"hang":      {do: hangJobs, draws: []string{faultTimes}},
@@ -90,6 +90,10 @@ func (d *simulation) happen(s step) {
 		d.expectf(slices.Contains(d.affected, s.subject()), "day: it is not as it was meant: no %s has been harmed", s.subject())
 	case s.verb() == "reported":
 		d.expectReported(s.subject())
+	case s.verb() == "unserved":
+		d.expectUnserved(s.subject())
+	case s.verb() == "quiet":
+		d.expectQuiet()
 	case s.verb() == "explained":
 		d.expectCausesNamed()
 	case s.verb() == "offer":
@@ -354,7 +358,16 @@ func repairByHand(d *simulation, s step) string {
 	})
 }
 
-// skipMessages is a faulty release of the consumer, which acknowledges messages without writing to PostgreSQL.
+// stopConsumer has the consumer leave its group. With members=idle it stays, and pulls nothing.
+func stopConsumer(d *simulation, s step) string {
+	if !d.stands("consumer") {
+		d.idleMembers = s.option("members") == "idle"
+	}
+
+	return d.begin(s, func() {})
+}
+
+// skipMessages is a faulty release of the consumer, which acknowledges messages without making their orders.
 func skipMessages(d *simulation, s step) string {
 	d.skipping = s.option("fault")
 	return d.begin(s, func() { d.skipping = "" })

@@ -110,6 +110,8 @@ func (d *simulation) check() {
 	d.noteCauses(t)
 	d.judgeTasks()
 	d.judgeImpacts(t, h)
+	d.judgeQueue(h)
+	d.judgeRefusals(t, h)
 	d.judgePause(t, h)
 	d.judgeConditions(h)
 	d.judgeRestart(h)

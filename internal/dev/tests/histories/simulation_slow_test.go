@@ -33,7 +33,8 @@ type simulation struct {
 	judge
 	operator
 	arrivals
-	front storefront
+	front   storefront
+	service service
 
 	outputs
 	stopDaemon func()

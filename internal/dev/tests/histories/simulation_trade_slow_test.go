@@ -26,6 +26,8 @@ type trade struct {
 	closing    bool      // it is evening: nobody cancels or declines any more
 	ambush     func()    // it happens when Redis next offers a unit, before a buyer takes it
 
+	idleMembers bool // a stopped consumer stays in its group
+
 	faults     []fault
 	planned    []plan
 	ordering   map[*purchase]bool       // the counter has moved, and the order is still to come
@@ -135,6 +137,8 @@ func (d *simulation) consume(r *purchase) {
 
 	d.consumed++
 	switch declined := d.consumed%10 < d.sale.number("declines") && !d.closing; {
+	case d.skipping == string(shop.RejectClaimed):
+		deliver(d.world, stepf("deliver %s to=%s fault=%s", r.name, shop.Claiming, shop.RejectClaimed), r)
 	case d.skipping != "":
 		d.deliverWith(shop.Fault(d.skipping), r)
 	case declined && d.has("consumer", "unchanged"):
@@ -220,11 +224,15 @@ func (queue) GroupOf(string) int { return 0 }
 func (q queue) Groups(context.Context) []worker.Group {
 	d := q.simulation
 	g := worker.Group{
-		Name: d.settings.RocketMQ.ConsumerGroup, Topic: d.settings.RocketMQ.Topic, Online: 1, Passed: d.consumed,
+		Name: d.settings.RocketMQ.ConsumerGroup, Topic: d.settings.RocketMQ.Topic, Online: 1, Passed: d.consumed, ReadAt: time.Now(),
 		Awaits: func(string) (awaits, known bool) { return false, false },
 	}
-	if d.stands("consumer") {
+	if d.consumerHasLeft() {
 		g.Online = 0
+	}
+	if d.has("protocol", "pop") { // the brokers list no members
+		g.Online = -1
+		g.Opaque = true
 	}
 	err := q.call("offsets", false, 1, func(int) {
 		for i, r := range d.purchases {
