@@ -34,6 +34,7 @@ func TestAnswersOfASaleThatRedisLacks(t *testing.T) {
 		"ended":                 {`UPDATE seckill.scope SET ends_at = now()`, unknown, unknown},
 		"closed":                {closeAll, unknown, unknown},
 		"drained":               {drainAll, notOnSale, nothing},
+		"ended and drained":     {endAndDrainAll, notOnSale, nothing},
 		"past retention":        {expireAll, notOnSale, nothing},
 		"drained, on a standby": {drainAll + "; " + asOnAStandby, unknown, unknown},
 	} {
@@ -59,6 +60,43 @@ func TestAnswersOfASaleThatRedisLacks(t *testing.T) {
 			check("nothing is left")
 			s.makeCurrent(s.Version + 1)
 			check("another round has begun")
+		})
+	}
+}
+
+func TestALookupByUserInADrainedSaleIsBusyUnlessTheOrdersSettleIt(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		change         string
+		winner, queued client.State
+	}{
+		"the orders are readable": {`SELECT`, client.StateOrderCreated, nothing},
+		"the order is archived":   {`DELETE FROM shop.orders`, unknown, nothing},
+		"the orders are not":      {`ALTER TABLE seckill.reservation_claim RENAME user_id TO hidden`, unknown, unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newSoldShop(t)
+			s.loseSale()
+			s.exec(endAndDrainAll + "; " + c.change)
+			g := s.newGateway(s.consumer)
+
+			for buyer, want := range map[string]client.State{"winner": c.winner, "queued": c.queued} {
+				var got client.State
+
+				stacktest.Await(t, "an answer other than SYSTEM_BUSY", func() bool {
+					found, err := g.Lookup(t.Context(), client.Query{ActivityID: s.ActivityID, SKUID: s.SKUID, UserID: buyer})
+					got = heard(found.State, err)
+
+					return got != unknown || want == unknown
+				})
+
+				if got != want {
+					t.Errorf("%s is answered %s, want %s", buyer, got, want)
+				}
+			}
 		})
 	}
 }

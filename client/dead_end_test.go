@@ -13,9 +13,10 @@ const notOnSale = client.State(client.CodeNotOnSale)
 
 // Changes of the registry.
 const (
-	closeAll  = `UPDATE seckill.scope SET state = 'CLOSED'`
-	drainAll  = closeAll + `, drained_at = now()`
-	expireAll = `UPDATE seckill.scope SET starts_at = now() - '9 days'::interval, ends_at = now() - '8 days'::interval, retention_until = now() - '1 day'::interval`
+	closeAll       = `UPDATE seckill.scope SET state = 'CLOSED'`
+	drainAll       = closeAll + `, drained_at = now()`
+	endAndDrainAll = `UPDATE seckill.scope SET ends_at = now(), drained_at = now()`
+	expireAll      = `UPDATE seckill.scope SET starts_at = now() - '9 days'::interval, ends_at = now() - '8 days'::interval, retention_until = now() - '1 day'::interval`
 )
 
 // soldShop is a registered sale of two buckets, with derived secrets. "winner" has an order, and "queued" a message.

@@ -131,6 +131,8 @@ func (g *Gateway) afterNothing(ctx context.Context, s *search) (Found, error) {
 	switch q := s.query; {
 	case s.unknownSKU:
 		return Found{}, notOnSale(q)
+	case q.byUser() && s.over && s.lacksVersion() && !s.hasUserKey():
+		return g.lookupLostSale(ctx, s)
 	case q.byUser():
 		return g.lookupHoldings(ctx, s)
 	default:

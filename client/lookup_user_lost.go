@@ -79,7 +79,7 @@ func (s *search) placeOfOrder(id string, record reservation.Record) (_ place, se
 }
 
 // lookupLostSale answers a lookup by user while the bucket on sale is missing. That bucket may hide a reservation, which
-// only an active order outranks.
+// only an active order outranks. A drained bucket hides none, so the orders settle the lookup if they can be read.
 func (g *Gateway) lookupLostSale(ctx context.Context, s *search) (Found, error) {
 	read := &pollRead{buyer: s.query.buyer(), askedOnce: true}
 
@@ -87,7 +87,25 @@ func (g *Gateway) lookupLostSale(ctx context.Context, s *search) (Found, error) 
 		if order := bestHolding(g.activeOrders(ctx, s, read)); order != nil {
 			return order.found, nil
 		}
+
+		if s.over && !s.hasHiddenOrder(read) {
+			return Found{}, ErrNotFound
+		}
 	}
 
 	return Found{}, s.places[0].busy(s.query, errBucketMissing)
+}
+
+func (s *search) hasUserKey() bool {
+	return slices.ContainsFunc(s.places, func(p place) bool { return p.userKey != "" })
+}
+
+// hasHiddenOrder reports whether a claim shows an order of the buyer in a lost version, which the order view lacks. The shop
+// may have archived it.
+func (s *search) hasHiddenOrder(read *pollRead) bool {
+	return slices.ContainsFunc(read.ordered, func(id string) bool {
+		p, searched := s.placeOfOrder(id, read.records[id])
+
+		return searched && p.incomplete && len(read.records[id].Orders) == 0
+	})
 }

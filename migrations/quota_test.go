@@ -173,6 +173,7 @@ func TestOrdersWithoutAVersionCountForTheVersionsThatCanHaveThem(t *testing.T) {
 		"both versions":           {`SELECT`, 6},
 		"the later has not begun": {`UPDATE seckill.scope SET starts_at = now() + interval '1 hour' WHERE activity_version = 2`, 1},
 		"the earlier is drained":  {`UPDATE seckill.scope SET state = 'CLOSED', drained_at = now() WHERE activity_version = 1`, 5},
+		"the earlier has ended":   {`UPDATE seckill.scope SET ends_at = now(), drained_at = now() WHERE activity_version = 1`, 6},
 		"the earlier is imported": {`UPDATE seckill.scope SET imported = true WHERE activity_version = 1`, 9},
 	} {
 		t.Run(name, func(t *testing.T) {

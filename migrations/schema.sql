@@ -52,7 +52,7 @@ CREATE TABLE seckill.audit_log (
 CREATE INDEX audit_log_activity ON seckill.audit_log USING btree ("left"(split_part(COALESCE(NULLIF(scope, ''::text), subject), ':'::text, 2), 128), at);
 CREATE INDEX audit_log_by_action ON seckill.audit_log USING btree (hashtext(action), (id + 0));
 CREATE INDEX audit_log_by_activity ON seckill.audit_log USING btree (hashtext(split_part(COALESCE(NULLIF(scope, ''::text), subject), ':'::text, 2)), (id + 0));
-CREATE INDEX audit_log_by_actor ON seckill.audit_log USING btree (hashtext(actor), (id + 0));
+CREATE INDEX audit_log_by_actor ON seckill.audit_log USING btree (hashtext(lower(actor)), (id + 0));
 CREATE INDEX audit_log_by_hour ON seckill.audit_log USING btree (date_bin('01:00:00'::interval, at, '1970-01-01 00:00:00+00'::timestamp with time zone), id);
 CREATE INDEX audit_log_by_sku ON seckill.audit_log USING btree (hashtext(split_part(COALESCE(NULLIF(scope, ''::text), subject), ':'::text, 4)), (id + 0));
 CREATE INDEX audit_log_decisions ON seckill.audit_log USING btree (scope) WHERE action = ANY (ARRAY['repair_ended'::text, 'task_resolved'::text, 'task_rejected'::text, 'supply_begun'::text]);
@@ -882,15 +882,17 @@ LANGUAGE sql STABLE AS $$
 $$;
 
 -- The versions that can get an order now, and since when no other can. An order without a version belongs to one of them.
--- The ten minutes before a start allow for clock skew.
--- In force since 00780_quota.sql.
-CREATE FUNCTION seckill.quota_candidates(activity text, sku text, OUT versions bigint[], OUT since timestamptz)
+-- The ten minutes before a start allow for clock skew. A version that is drained but not closed keeps its quota, because an
+-- operator can still extend it, or resend its lost orders.
+-- In force since 00850_drained_ended_sales.sql.
+CREATE OR REPLACE FUNCTION seckill.quota_candidates(activity text, sku text, OUT versions bigint[], OUT since timestamptz)
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
     SELECT array_agg(v.number ORDER BY v.number) FILTER (WHERE v.over_at > clock_timestamp()),
            greatest(min(v.created_at), max(v.over_at) FILTER (WHERE v.over_at <= clock_timestamp()))
     INTO versions, since
-    FROM (SELECT s.activity_version AS number, min(s.created_at) AS created_at, max(least(s.drained_at, s.retention_until)) AS over_at
+    FROM (SELECT s.activity_version AS number, min(s.created_at) AS created_at,
+                 max(least(CASE s.state WHEN 'CLOSED' THEN s.drained_at END, s.retention_until)) AS over_at
           FROM scope AS s WHERE s.activity_id = activity AND s.sku_id = sku
           GROUP BY s.activity_version HAVING min(s.starts_at) < clock_timestamp() + interval '10 min') AS v;
 END $$;
@@ -3294,8 +3296,8 @@ END $$;
 
 -- The newest versions of each pair of activity and SKU. An unregistered pair has one row without a version.
 -- A standby returns no rows, because it may lack a new sale or the last orders.
--- In force since 00520_sale_versions.sql.
-CREATE FUNCTION seckill.sale_versions(activities text[], skus text[])
+-- In force since 00850_drained_ended_sales.sql.
+CREATE OR REPLACE FUNCTION seckill.sale_versions(activities text[], skus text[])
 RETURNS TABLE (activity_id text, sku_id text, version bigint, buckets bigint, retention_until timestamptz, expired boolean, drained_buckets bigint[])
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = seckill, pg_temp SET jit = off AS $$
 BEGIN
@@ -3308,7 +3310,7 @@ BEGIN
                CASE WHEN s.retention_until <= statement_timestamp() THEN '{}' ELSE ARRAY(
                    SELECT b.bucket_id FROM scope AS b
                    WHERE (b.activity_id, b.sku_id, b.activity_version) = (a.activity_id, a.sku_id, a.activity_version)
-                     AND b.state = 'CLOSED' AND b.drained_at IS NOT NULL ORDER BY b.bucket_id) END AS drained
+                     AND b.drained_at IS NOT NULL ORDER BY b.bucket_id) END AS drained
         FROM scope_allocation AS a CROSS JOIN LATERAL (
             SELECT f.retention_until FROM scope AS f
             WHERE (f.activity_id, f.sku_id, f.activity_version) = (a.activity_id, a.sku_id, a.activity_version)

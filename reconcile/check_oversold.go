@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -11,20 +12,28 @@ import (
 // oversoldVersions finds the versions that have more active orders than their quota.
 func oversoldVersions(k *skuReading) (out []contradiction) {
 	for _, version := range k.SKU.Versions {
+		if c, found := k.oversoldWithoutRedis(version); found {
+			out = append(out, c)
+		}
+
 		v, counted := k.Counted(version, k.total(version))
 		if !counted || v.Excess() == 0 || !k.isSelected(version) {
 			continue
 		}
 
 		if at := k.bestSelling(version); at != nil {
-			out = append(out, contradiction{
-				check: CheckOversold, scope: at.Scope, cause: "active", lo: v.Excess(), hi: v.Excess(),
-				message: fmt.Sprintf("%d active orders of version %d, which has %d units", v.Active, v.Number, v.Quota),
-				pg:      map[string]any{"active": v.Active, "allocated": v.Quota},
-			})
+			out = append(out, oversold(at.Scope, v))
 		}
 	}
 	return out
+}
+
+func oversold(at reservation.Scope, v ledger.Version) contradiction {
+	return contradiction{
+		check: CheckOversold, scope: at, cause: "active", lo: v.Excess(), hi: v.Excess(),
+		message: fmt.Sprintf("%d active orders of version %d, which has %d units", v.Active, v.Number, v.Quota),
+		pg:      map[string]any{"active": v.Active, "allocated": v.Quota},
+	}
 }
 
 func (k *skuReading) isSelected(v stockcount.Version) bool {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/rules/ledger"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
@@ -22,6 +23,8 @@ type skuReading struct {
 	wantsUnregistered bool                // this round searches for unregistered versions
 	versionsRead      bool                // Redis was searched for unregistered versions
 	unregistered      []reservation.Scope // versions that Redis holds and that are not registered
+
+	drained map[int64]ledger.Rounds // by the number of each version that Redis has lost after it had drained
 
 	books      map[int64]transfer.Books // of the versions that have transfers, by number
 	unread     map[int64]bool           // versions whose transfers could not be read
@@ -146,13 +149,13 @@ func skuOf(s reservation.Scope) skuName { return skuName{s.ActivityID, s.SKUID} 
 // essentialFields are what Redis must have of a bucket for anybody to work on it.
 var essentialFields = []string{"meta", "meta.state", "stock"}
 
-// noteAbandoned takes the buckets that Redis has lost and an operator has closed out of the reconciliation. Only their orders
+// noteAbandoned takes the closed or drained buckets that Redis has lost out of the reconciliation. Only their orders
 // are left, which still count in the sums of the version.
 func noteAbandoned(k *skuReading) {
 	for _, s := range k.Scopes {
 		lost := slices.ContainsFunc(s.Missing, func(field string) bool { return slices.Contains(essentialFields, field) }) ||
 			(s.Stock != nil && s.Stock.Lost())
-		if lost && s.Bucket.State == reservation.ScopeClosed {
+		if lost && !s.Bucket.NeedsKeys() {
 			*s = scopeReading{Scope: s.Scope, Version: s.Version, Bucket: s.Bucket, Asked: s.Asked, Full: s.Full, Sibling: s.Sibling, Abandoned: true}
 		}
 	}

@@ -42,6 +42,10 @@ type Report struct {
 	OmittedRepaired map[string]int `json:"omitted_repaired,omitempty"`
 	// Resting counts the scopes of ended sales that are not in Scopes: see [Options].RestEnded.
 	Resting int `json:"resting,omitempty"`
+	// NotCheckedInRedis lists the buckets that Redis has lost after their sales had ended and drained. They are not in Scopes,
+	// and only their orders are compared with the quota. NotCheckedInRedisOmitted counts those that did not fit.
+	NotCheckedInRedis        []Scope `json:"not_checked_in_redis,omitempty"`
+	NotCheckedInRedisOmitted int     `json:"not_checked_in_redis_omitted,omitempty"`
 	// Unregistered lists sales that were not compared because nobody has registered them. UnregisteredOmitted
 	// counts those that did not fit, and UnregisteredUnsearched says why there may be more.
 	Unregistered           []UnregisteredSale `json:"unregistered,omitempty"`

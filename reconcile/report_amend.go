@@ -42,7 +42,7 @@ func (r *Report) Withdraw(doubtful func(Finding) bool, source, reason string) {
 // Bounded returns the report with at most limit findings, shared fairly among the checks. The rest is counted
 // in Omitted and OmittedRepaired. Summary and verdict do not change.
 func (r *Report) Bounded(limit int) *Report {
-	r = r.withFewAccepted()
+	r = r.withFewAccepted().withFewNotChecked()
 	if len(r.Findings) <= limit {
 		return r
 	}

@@ -24,14 +24,17 @@ type standstill struct {
 func (r *run) standstillOf(scopes []*scopeReading) []standstill {
 	var still []standstill
 	for _, s := range scopes {
-		if s.Abandoned {
-			continue
-		}
 		ended := !s.Version.EndsAt.IsZero() && r.began.Sub(s.Version.EndsAt) > RestFor
-		if !ended || s.Failed() || s.Stock == nil || s.Stock.Expiry+s.Stock.SendPending > 0 {
+
+		switch {
+		case isDrainedAndLost(s) && ended:
+			still = append(still, standstill{bucket: s.Bucket})
+		case s.Abandoned && !isDrainedAndLost(s):
+		case !ended || s.Failed() || s.Stock == nil || s.Stock.Expiry+s.Stock.SendPending > 0:
 			return nil
+		default:
+			still = append(still, standstill{s.Bucket, *s.Stock, s.State})
 		}
-		still = append(still, standstill{s.Bucket, *s.Stock, s.State})
 	}
 	return still
 }
@@ -89,7 +92,7 @@ func (r *run) withoutResting(ctx context.Context, readings []*skuReading) []*sku
 		for _, k := range g {
 			if noteAbandoned(k); k.versionsRead && len(k.unregistered) == 0 && slices.Equal(r.standstillOf(k.Scopes), r.options.turns[nameOf(k.SKU)].still) {
 				resting[nameOf(k.SKU)] = true
-				r.report.Resting += len(k.Scopes)
+				r.report.noteResting(k.Scopes)
 			}
 		}
 		if !slices.ContainsFunc(g, (*skuReading).partlyRead) { // the next group would wait for the same timeout
@@ -97,4 +100,15 @@ func (r *run) withoutResting(ctx context.Context, readings []*skuReading) []*sku
 		}
 	}
 	return slices.DeleteFunc(readings, func(k *skuReading) bool { return resting[nameOf(k.SKU)] })
+}
+
+// noteResting does not count a bucket that Redis lacks among those that were consistent.
+func (r *Report) noteResting(scopes []*scopeReading) {
+	for _, s := range scopes {
+		if isDrainedAndLost(s) {
+			r.NotCheckedInRedis = append(r.NotCheckedInRedis, jsonScope(s.Scope))
+		} else {
+			r.Resting++
+		}
+	}
 }

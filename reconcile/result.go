@@ -17,12 +17,15 @@ func (r *run) result() *Report {
 		r.addUnplaced(reading)
 		r.report.closed[jsonScope(s)], r.report.exact[jsonScope(s)] = reading.Closed(), reading.Counted && reading.Lo == reading.Hi
 		switch {
+		case reading.Asked && isDrainedAndLost(reading):
+			r.report.NotCheckedInRedis = append(r.report.NotCheckedInRedis, jsonScope(s))
 		case reading.Asked && reading.Abandoned:
 			r.report.Accepted = append(r.report.Accepted, abandoned(s))
 		case reading.Asked:
 			r.report.Scopes = append(r.report.Scopes, rowOf(reading, r.moved[s]))
 		}
 	}
+	r.report.sortNotChecked()
 	r.listAccepted()
 	r.addUnread()
 	r.listNewVersions()
@@ -170,7 +173,7 @@ func (r *run) nothingToCompare() string {
 	switch {
 	case r.expiryErr != nil, r.noRegistry:
 		return ""
-	case r.report.Resting > 0:
+	case r.report.Resting+len(r.report.NotCheckedInRedis) > 0:
 		return "every sale has ended and stands still, and was consistent within the last hour"
 	case len(r.over) > 0:
 		return "every scope that is registered and selected is past its retention, as Redis says too"

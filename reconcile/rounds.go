@@ -123,8 +123,14 @@ func (r *run) readAll(ctx context.Context, readings []*skuReading) error {
 		if cancelled(ctx) {
 			return context.Cause(ctx)
 		}
+
 		for _, k := range g {
-			if noteAbandoned(k); !r.walksAll() {
+			noteAbandoned(k)
+		}
+		r.reader.countDrained(ctx, g)
+
+		for _, k := range g {
+			if !r.walksAll() {
 				presumeArchived(k)
 			}
 			r.keep(k)

@@ -132,10 +132,20 @@ func (r *Report) Disproves(kind string, s reservation.Scope) bool {
 	case kind == CheckUnregisteredScope: // such a scope has no row in the report
 		since, searched := r.unregistered[skuName{s.ActivityID, s.SKUID}]
 		return searched && s.Version >= since
-	case (kind == CheckConfigMissing || kind == CheckCountDrift) && r.Accepts(kind, at): // abandoned
-		return true
 	default:
-		return r.comparedFor(kind, check, at)
+		return r.endsWithoutRedis(kind, at) || r.comparedFor(kind, check, at)
+	}
+}
+
+// endsWithoutRedis reports whether a task is obsolete although the run has not compared its bucket with Redis.
+func (r *Report) endsWithoutRedis(kind string, at Scope) bool {
+	switch kind {
+	case CheckConfigMissing, CheckCountDrift:
+		return r.Accepts(kind, at) || slices.Contains(r.NotCheckedInRedis, at) // abandoned, or drained
+	case CheckOversold:
+		return slices.Contains(r.NotCheckedInRedis, at)
+	default:
+		return false
 	}
 }
 

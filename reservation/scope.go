@@ -105,7 +105,11 @@ type Bucket struct {
 	Held        bool   // an operator holds it, so no worker changes it
 	Supplied    int64  // units added minus units withdrawn
 	Rebuilding  bool   // Redis had lost it, and its rebuild is unfinished
+	Drained     bool   // it is closed or has ended, none of its buyers can still get an order, and it is not being rebuilt
 }
+
+// NeedsKeys reports whether the loss of the bucket's keys calls for a rebuild.
+func (b Bucket) NeedsKeys() bool { return b.State != ScopeClosed && !b.Drained }
 
 // The states of a scope, in Redis and in the registry.
 const (

@@ -42,7 +42,7 @@ LOGIN is the PostgreSQL role that wrote the entry.`,
 	}
 	var filter pgstore.AuditFilter
 	f := cmd.Flags()
-	f.StringVar(&filter.Actor, "by", "", "only entries under this `name`")
+	f.StringVar(&filter.Actor, "by", "", "only entries under this `name`, in any letter case")
 	f.StringVar(&filter.Action, "action", "", "only entries of this `action`, as the list shows it")
 	f.StringVar(&filter.ActivityID, "activity", "", "only entries for this `activity`")
 	f.StringVar(&filter.SKUID, "sku", "", "only entries for this `SKU`")

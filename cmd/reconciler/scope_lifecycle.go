@@ -371,7 +371,8 @@ func showScopesWith(ctx context.Context, svc *services.Services, out *result, de
 		} else {
 			row = append(row, v.Error)
 		}
-		incomplete = incomplete || v.Error != "" && stores.ConditionOf(registered[i], snapshot) != stores.ScopeAbandoned
+		condition := stores.ConditionOf(registered[i], snapshot)
+		incomplete = incomplete || (v.Error != "" && condition != stores.ScopeAbandoned && condition != stores.ScopeDrained)
 		live, rows = append(live, v), append(rows, row)
 	}
 	err = out.print(struct {

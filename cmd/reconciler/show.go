@@ -245,11 +245,7 @@ func explain(v apitypes.Explanation) *page {
 	p := newPage(v.ReservationID)
 	p.say("", "what happened", v.Story)
 	p.say("next", "the daemon", v.Next.Does)
-	why := v.Next.Why
-	if v.Next.Row != "" {
-		why = texts.Say("next.row", "why", why, "row", v.Next.Row)
-	}
-	p.say("next", "why", why)
+	p.say("next", "why", v.Next.Why)
 	p.say("next", "when", v.Next.When)
 	p.addTime("next", "not before", v.Next.At)
 	for _, what := range v.Next.HeldBack {

@@ -53,10 +53,14 @@ func TestShow(t *testing.T) {
 	}
 	for _, args := range [][]string{{"reservation", id}, {"request", "q-1"}, {"user", user}} {
 		text := run(0, append([]string{"show"}, args...)...)
-		for _, want := range []string{id, "ENQUEUED", "row 12 of the decision table", "sends its order message", "first-look", "no daemon holds the lease"} {
+		for _, want := range []string{id, "ENQUEUED", "sends its order message", "no daemon holds the lease"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("show %v does not say %q:\n%s", args, want, text)
 			}
+		}
+
+		if strings.Contains(text, "decision table") || strings.Contains(text, "first-look") {
+			t.Errorf("show %v names the daemon's internals:\n%s", args, text)
 		}
 	}
 	var one apitypes.Explanation

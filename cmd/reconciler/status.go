@@ -224,6 +224,7 @@ func addBacklog(sheet *tabular.Sheet, s status.Status, all bool) {
 			if all {
 				rows = append(rows, append(row, reservation.ScopeClosed))
 			}
+		case s.Drained[b.Scope]: // see the line below the table
 		case s.Abandoned[b.Scope]:
 			rows = append(rows, table.Row{b.Scope.Tag(), texts.Label("abandoned")})
 		case isUnreadable(s, i):
@@ -233,8 +234,11 @@ func addBacklog(sheet *tabular.Sheet, s status.Status, all bool) {
 		}
 	}
 	addCapped(sheet, table.Row{"SCOPE", "TO SEND", "OLDEST", "DUE", "OLDEST", "STATE", "AVAILABLE", "RESERVED", "UNDECIDED"}, rows, all, "--all")
-	if idle := len(s.Backlogs) - len(rows); idle > 0 {
+	if idle := len(s.Backlogs) - len(rows) - len(s.Drained); idle > 0 {
 		sheet.Line(texts.Say("status.idle", "n", idle))
+	}
+	if len(s.Drained) > 0 {
+		sheet.Line(texts.Say("status.drained", "n", len(s.Drained)))
 	}
 	sheet.Gap()
 }
@@ -245,7 +249,7 @@ func isUnreadable(s status.Status, bucket int) bool {
 
 func hasUnreadableBucket(s status.Status) bool {
 	for i, b := range s.Backlogs {
-		if !s.Retired[b.Scope] && isUnreadable(s, i) {
+		if !s.Retired[b.Scope] && !s.Drained[b.Scope] && isUnreadable(s, i) {
 			return true
 		}
 	}

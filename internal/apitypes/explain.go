@@ -92,7 +92,6 @@ type Decision struct {
 type Next struct {
 	Does     texts.Text   `json:"does"`
 	Why      texts.Text   `json:"why"`
-	Row      string       `json:"-"` // of the decision table, for `show`
 	When     texts.Text   `json:"when"`
 	At       *time.Time   `json:"at"`
 	HeldBack []texts.Text `json:"held_back"`
@@ -117,7 +116,7 @@ func OfExplanation(e status.Explanation, hasher telemetry.UserHasher) Explanatio
 	v := Explanation{
 		Schema: 1, ReservationID: e.ID, Story: e.Story, Held: e.Held, Postgres: ofRecord(e), Indexes: []Indexed{}, Unread: OfUnread(e.Unread),
 		MQ:   Message{State: string(e.Messages.State), Since: AtMS(e.Messages.SinceMS), Cause: e.Messages.Cause, Detail: e.Messages.Detail},
-		Next: Next{e.Next.Does, e.Next.Why, e.Next.Row, e.Next.When, OrNull(e.Next.At), NonNil(e.Next.HeldBack), NonNil(e.Next.Tasks)},
+		Next: Next{e.Next.Does, e.Next.Why, e.Next.When, OrNull(e.Next.At), NonNil(e.Next.HeldBack), NonNil(e.Next.Tasks)},
 	}
 	if e.Scope != (reservation.Scope{}) {
 		v.Scope = e.Scope.Tag()

@@ -181,6 +181,8 @@ func OfLiveScope(r pgstore.RegisteredScope, s redisstore.Snapshot) LiveScope {
 	switch {
 	case s.Err != nil:
 		v.Error = "unreadable: " + s.Err.Error()
+	case !s.Configured() && r.EndedAndDrained():
+		v.Error = "drained: the sale has ended, and Redis no longer has it"
 	case !s.Configured():
 		v.Error = "config_missing: Redis holds no complete meta and stock"
 	default:

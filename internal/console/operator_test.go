@@ -5,6 +5,7 @@ package console_test
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -82,6 +83,12 @@ func TestSearchFindsAnyID(t *testing.T) {
 
 	reads(t, v.search("1"), "Matched as", "task number", "user id", "orphan_member", id, "!No user with this id")
 	reads(t, v.search("o-"+id), "order number", "No user with this id", "!user id")
+
+	s.exec(`INSERT INTO seckill.audit_log (actor, action, scope) VALUES ('ann', 'rebuild_started', $1)`, s.scopeOf("o-"+id).Tag())
+	reads(t, v.search("o-"+id), "order number", "No user with this id", "!Redis lost records")
+
+	_, byUser := v.submit("/reservations", "/reservations", url.Values{"id": {"o-" + id}, "kind": {"user"}})
+	reads(t, byUser, "No user with this id", "Redis lost records", "!Matched as")
 
 	namesake := s.reserveFor("o-"+id, time.Hour)
 	reads(t, v.search("o-"+id), namesake+" Matched as: user id", id+" Matched as: order number")

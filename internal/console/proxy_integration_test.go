@@ -139,7 +139,7 @@ func TestTheTrailTellsWhoWasVerified(t *testing.T) {
 	if want := []string{"reconciler false true", "ann false true", "ann true false", "ann true false", "ann true false"}; !slices.Equal(got, want) {
 		t.Errorf("verified and self-named: %q, want %q", got, want)
 	}
-	if held, err := s.daemon.Postgres.AuditTrail(t.Context(), pgstore.AuditFilter{ActivityID: s.spec.ActivityID, Actor: "ann", Limit: 5}); err != nil || len(held) != 2 {
+	if held, err := s.daemon.Postgres.AuditTrail(t.Context(), pgstore.AuditFilter{ActivityID: s.spec.ActivityID, Actor: "aNN", Limit: 5}); err != nil || len(held) != 2 {
 		t.Errorf("the entries of the activity: %v, %v; want one for each bucket", held, err)
 	}
 	rows := elements(ann.page("/audit"), "tr")

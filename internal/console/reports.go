@@ -164,7 +164,7 @@ func (c *Console) report(w http.ResponseWriter, r *http.Request) error {
 		data.Sales, data.MoreSales = first(render.Sales(data.Report, language))
 		data.SalesHeader, data.Steps = render.SalesHeader(language), render.FirstSteps(data.Report)
 		data.Unread, data.Unregistered = unreadOf(data.Report), render.UnregisteredTexts(data.Report)
-		data.Accepted = append(render.PresumedTexts(data.Report), render.AcceptedTexts(data.Report)...)
+		data.Accepted = slices.Concat(render.NotCheckedTexts(data.Report), render.PresumedTexts(data.Report), render.AcceptedTexts(data.Report))
 		data.Shown, data.More = first(render.WorstFirst(data.Report.Scopes))
 		if data.Since, err = c.sinceLast(ctx, run, data.Report); err != nil {
 			return err

@@ -35,7 +35,7 @@ type versionRow struct {
 	StartsAt, EndsAt time.Time
 	Buckets          []bucketRow
 	Unread           int // buckets that are in none of the sums
-	Retired          int // buckets that Redis has lost after a roll. They need nobody, and are in no counter
+	Retired          int // buckets that Redis has lost after a roll, or after their sale had drained. They need nobody, and are in no counter
 	Uncounted        int // those of them that are not in the figures either, since their orders were not counted
 
 	// These are the counters in Redis. A rolled version keeps there the units that it has passed on.
@@ -219,8 +219,11 @@ func (v *versionRow) urgency() int {
 	return slices.Index(append(v.troubles(), v.busy(), v.Status == status.SaleSelling, v.upcoming(), v.Status != status.SaleEnded, true), true)
 }
 
-// Retired reports whether Redis has lost the bucket after a roll, which needs no repair.
-func (b bucketRow) Retired() bool { return b.presence == figures.Retired }
+// Retired reports whether Redis has lost the bucket after a roll or after its sale had drained, which needs no repair.
+func (b bucketRow) Retired() bool { return b.presence == figures.Retired || b.Drained() }
+
+// Drained reports whether the loss came after the sale had drained, so that a rebuild would let it sell again.
+func (b bucketRow) Drained() bool { return b.presence == figures.Drained }
 
 // AddsUp reports whether the numbers were read and fit each other.
 func (b bucketRow) AddsUp() bool {

@@ -21,7 +21,8 @@ import (
 
 // search is one id and everything that has it.
 type search struct {
-	ID string
+	ID       string
+	UserOnly bool // the form asks for no other kind of id
 
 	Kinds   []texts.Text            // of id that matched
 	KindsOf map[string][]texts.Text // the same for each reservation
@@ -112,10 +113,11 @@ func (c *Console) search(w http.ResponseWriter, r *http.Request, kind, id string
 	inspector := c.Daemon.Inspector()
 	inspector.Zone = readersZone(r)
 	// Ids are pasted from logs, or typed with a Chinese keyboard.
-	s := &search{ID: strings.Trim(width.Fold.String(id), " \t\r\n\"'`{},#"), inspector: inspector}
+	s := &search{ID: strings.Trim(width.Fold.String(id), " \t\r\n\"'`{},#"), inspector: inspector, UserOnly: kind == "user"}
 	if s.ID != id && kind != "reservation" && reservation.ValidateBuyerID(id) == nil { // a buyer's id may hold just those characters
 		typed := &search{ID: id, inspector: inspector}
 		if c.runFinders(r.Context(), typed, cmp.Or(kind, "buyer")); len(typed.Found) > 0 {
+			typed.UserOnly = s.UserOnly
 			c.render(w, r, http.StatusOK, "search", typed)
 			return nil
 		}
@@ -285,7 +287,7 @@ func (c *Console) findUser(ctx context.Context, s *search) error {
 	s.Unknown = f.Unknown
 	s.Omitted = f.Omitted
 	s.OfUser = len(v.Reservations) > 0
-	s.NoSuchUser = errors.Is(err, pgstore.ErrNotFound) && len(f.Unknown) == 0
+	s.NoSuchUser = errors.Is(err, pgstore.ErrNotFound)
 	if s.OfUser {
 		s.matched(texts.Say("match.user"), v.Reservations...)
 	}

@@ -75,16 +75,16 @@ func TestInspect(t *testing.T) {
 	time.Sleep(2 * s.config.Fencer.Settle) // a message counts as absent only after Settle
 	i := s.inspector(nil)
 	for _, test := range []struct {
-		id, does, shownRow string
-		row                int
+		id, does string
+		row      int
 	}{
-		{young, "waits and checks again", "9", 9},
-		{sent, "sends its order message", "12", 10}, // the table waits, but early recovery will find no message
-		{lost, "resends its lost order message (resend 1 of 3)", "12", 12},
-		{behind, "marks it as ordered", "6", 6},
-		{done, "it is finished (`ORDER_CREATED`)", "1", 1},
-		{storm, "blocks any order", "4", 4},
-		{orphan, "(`orphan_member`)", "orphan", reservation.RowOrphan},
+		{young, "waits and checks again", 9},
+		{sent, "sends its order message", 10}, // the table waits, but early recovery will find no message
+		{lost, "resends its lost order message (resend 1 of 3)", 12},
+		{behind, "marks it as ordered", 6},
+		{done, "it is finished (`ORDER_CREATED`)", 1},
+		{storm, "blocks any order", 4},
+		{orphan, "(`orphan_member`)", reservation.RowOrphan},
 	} {
 		var e status.Explanation
 		s.eventually(90*time.Second, func() (err error) { // a busy broker may not answer in time
@@ -94,8 +94,8 @@ func TestInspect(t *testing.T) {
 			return err
 		})
 		n := e.Next
-		if e.Action.Row != test.row || !strings.Contains(n.Does.EN, test.does) || n.Row != test.shownRow || n.Why.EN == "" || n.When.EN == "" {
-			t.Errorf("want %s by row %s; got row %d: %+v", test.does, test.shownRow, e.Action.Row, n)
+		if e.Action.Row != test.row || !strings.Contains(n.Does.EN, test.does) || n.Why.EN == "" || n.When.EN == "" {
+			t.Errorf("want %s by row %d; got row %d: %+v", test.does, test.row, e.Action.Row, n)
 		}
 		if !slices.ContainsFunc(n.HeldBack, func(what texts.Text) bool { return strings.Contains(what.EN, "no daemon holds the lease") }) {
 			t.Errorf("no daemon runs, and it is not said: %v", n.HeldBack)

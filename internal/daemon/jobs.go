@@ -39,7 +39,7 @@ const (
 	JobReconcileQuick = "reconcile-quick"       // compares numbers, and members where the numbers differ
 	JobReconcileDeep  = "reconcile-deep"        // compares all members
 	JobSales          = "sales"                 // follows the sales of the shop's own tool, and notes which closed buckets are drained
-	JobSaleReports    = "accounts"              // stores the sale reports that have ended
+	JobSaleReports    = "accounts"              // stores the reports of ended sales, and notes which of those are drained
 	JobBacklog        = "backlog"               // measures how much waits
 	JobImpact         = worker.JobImpact        // measures the units that stay unsold or that the shop lacks, and exports the conditions
 	JobSamples        = "samples"               // records the points of the console's charts

@@ -14,7 +14,7 @@ type AuditFilter struct {
 	After, Before             int64 // ids
 	IDs                       []int64
 	Since, Until              time.Time
-	Actor, Action, ActivityID string
+	Actor, Action, ActivityID string // Actor matches in any letter case
 	SKUID, CommandID          string
 	Limit                     int // of the newest
 
@@ -44,7 +44,7 @@ func (f AuditFilter) sql() string {
 		newest = `ORDER BY ` + id + ` DESC LIMIT $6`
 	}
 	return `SELECT id, at, login, actor, action, scope, subject, reason, detail, command_id FROM seckill.audit_log
-		WHERE ` + id + ` < $1 AND at >= $2 AND $3 IN ('', actor) AND ` + f.actionSQL() + ` AND ` + onlyIf(f.ActivityID != "" || f.installation, auditActivity+` = $5`) + `
+		WHERE ` + id + ` < $1 AND at >= $2 AND lower($3) IN ('', lower(actor)) AND ` + f.actionSQL() + ` AND ` + onlyIf(f.ActivityID != "" || f.installation, auditActivity+` = $5`) + `
 		  AND ` + onlyIf(f.SKUID != "", auditSKU+` = $7`) + ` AND ` + id + ` > $8 AND ` + onlyIf(!f.Until.IsZero(), `at < $9`) + `
 		  AND ` + onlyIf(f.CommandID != "", `command_id = $10`) + ` AND ` + onlyIf(f.IDs != nil, `id = ANY ($11)`) + ` AND ` + indexed + ` ` + newest
 }
@@ -69,9 +69,9 @@ func (f AuditFilter) indexed() string {
 	case f.ActivityID != "" || f.SKUID != "":
 		return sameHash(f.ActivityID, `split_part(`+auditPlace+`, ':', 2)`, `$5`) + ` AND ` + sameHash(f.SKUID, auditSKU, `$7`)
 	case f.Action == actionApproved:
-		return sameHash(f.Actor, `actor`, `$3`)
+		return sameHash(f.Actor, `lower(actor)`, `lower($3)`)
 	case f.Actor != "" || f.Action != "":
-		return sameHash(f.Actor, `actor`, `$3`) + ` AND ` + sameHash(f.Action, `action`, `$4`)
+		return sameHash(f.Actor, `lower(actor)`, `lower($3)`) + ` AND ` + sameHash(f.Action, `action`, `$4`)
 	default:
 		return `true`
 	}

@@ -113,7 +113,8 @@ func (c FoundChange) queueTimes(batch *pgx.Batch, actor string) AuditEntry {
 	after := reservation.Version{VersionID: id, StartsAt: time.UnixMilli(c.InRedis.StartsMS).UTC(), EndsAt: time.UnixMilli(c.InRedis.EndsMS).UTC()}
 
 	batch.Queue(`
-		UPDATE seckill.scope AS s SET starts_at = $4, ends_at = $5, `+appendTimesChange("$6")+`, rescheduled = true, updated_at = clock_timestamp()
+		UPDATE seckill.scope AS s SET starts_at = $4, ends_at = $5, `+undrainIfEndsAt("$5")+`, `+appendTimesChange("$6")+`,
+		       rescheduled = true, updated_at = clock_timestamp()
 		WHERE `+ofVersion+` AND jsonb_array_length(times_changes) = $7`,
 		versionArgs(id, after.StartsAt, after.EndsAt, c.InRedis.TimesChangeID, len(c.TimesHistory.Records))...,
 	).Exec(mustBeUnchanged)

@@ -34,7 +34,7 @@ func (s Registry) NoteQuiet(ctx context.Context, scopes []reservation.Scope) err
 	return s.noteDrain(ctx, scopes, `quiet_since = clock_timestamp()`)
 }
 
-// NoteNotQuiet undoes [Registry.NoteQuiet] and [Registry.NoteDrained].
+// NoteNotQuiet undoes [Registry.NoteQuiet], [Registry.NoteDrained] and [Registry.NoteEndedAndDrained].
 func (s Registry) NoteNotQuiet(ctx context.Context, scopes []reservation.Scope) error {
 	return s.noteDrain(ctx, scopes, `quiet_since = NULL, drained_at = NULL`)
 }
@@ -45,13 +45,45 @@ func (s Registry) NoteDrained(ctx context.Context, scopes []reservation.Scope) e
 	return s.noteDrain(ctx, scopes, `drained_at = CASE WHEN quiet_since IS NOT NULL THEN clock_timestamp() END`)
 }
 
+// NoteEndedAndDrained records that the buckets of ended sales can get no further order. It skips a bucket whose end has
+// moved since it was read.
+func (s Registry) NoteEndedAndDrained(ctx context.Context, buckets []RegisteredScope) error {
+	if len(buckets) == 0 {
+		return nil
+	}
+
+	parts := splitScopes(ScopesOf(buckets))
+	ends := make([]time.Time, len(buckets))
+	for i, b := range buckets {
+		ends[i] = b.EndsAt
+	}
+
+	return s.write(ctx, "note which ended sales are drained", func(tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `
+			UPDATE seckill.scope AS s SET quiet_since = clock_timestamp(), drained_at = clock_timestamp()
+			FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[], $5::timestamptz[]) AS w (activity_id, sku_id, activity_version, bucket_id, ends_at)
+			WHERE (s.activity_id, s.sku_id, s.activity_version, s.bucket_id, s.ends_at) = (w.activity_id, w.sku_id, w.activity_version, w.bucket_id, w.ends_at)
+			  AND s.drained_at IS NULL AND s.rebuild_transfers IS NULL`,
+			parts.activities, parts.skus, parts.versions, parts.buckets, ends)
+
+		return err
+	})
+}
+
+// undrainIfEndsAt is the assignments that go with a new end. A bucket that can sell after it was drained must drain again.
+func undrainIfEndsAt(end string) string {
+	staysDrained := `state = 'CLOSED' OR drained_at >= ` + end
+
+	return `quiet_since = CASE WHEN ` + staysDrained + ` THEN quiet_since END, drained_at = CASE WHEN ` + staysDrained + ` THEN drained_at END`
+}
+
 // noteDrain leaves updated_at alone, which sale reports and reselling read as the time of the close.
 func (s Registry) noteDrain(ctx context.Context, scopes []reservation.Scope, assignments string) error {
 	if len(scopes) == 0 {
 		return nil
 	}
 	parts := splitScopes(scopes)
-	return s.write(ctx, "note which closed buckets are drained", func(tx pgx.Tx) error {
+	return s.write(ctx, "note which buckets are drained", func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, `
 			UPDATE seckill.scope AS s SET `+assignments+`
 			FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) AS w (activity_id, sku_id, activity_version, bucket_id)

@@ -22,11 +22,11 @@ type QuotaCoverage struct {
 	Pooled []reservation.VersionID
 }
 
-// versionsWithOrdersToCome has one row for each version that is neither drained nor past its retention.
+// versionsWithOrdersToCome has one row for each version that is within its retention, unless it is closed and drained.
 const versionsWithOrdersToCome = `(
 	SELECT activity_id, sku_id, activity_version, bool_or(s.imported) AS imported, bool_or(a.quota_unknown) AS unknown, min(s.starts_at) AS starts_at
 	FROM seckill.scope AS s JOIN seckill.scope_allocation AS a USING (activity_id, sku_id, activity_version)
-	WHERE s.retention_until > now() GROUP BY 1, 2, 3 HAVING bool_or(s.drained_at IS NULL))`
+	WHERE s.retention_until > now() GROUP BY 1, 2, 3 HAVING bool_or(s.state <> 'CLOSED' OR s.drained_at IS NULL))`
 
 // ExamineQuota finds out where the quota is enforced. It counts the orders of one version, to see whether that works.
 func (s *Store) ExamineQuota(ctx context.Context) (c QuotaCoverage, err error) {

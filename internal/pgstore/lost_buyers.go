@@ -2,41 +2,33 @@ package pgstore
 
 import (
 	"context"
-	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/seckill/reconciler/reservation"
 )
 
-// RebuiltActivities lists the activities in which one of the buckets was rebuilt, or is being rebuilt.
-func (s SaleReports) RebuiltActivities(ctx context.Context, scopes []reservation.Scope) ([]string, error) {
-	rebuilt, err := s.RebuiltVersions(ctx, scopes)
-
-	var activities []string
-	for version := range rebuilt {
-		activities = append(activities, version.ActivityID)
+// Rebuilds returns when the rebuilds of the buckets' versions began, the earliest first.
+func (s SaleReports) Rebuilds(ctx context.Context, scopes []reservation.Scope) (map[reservation.VersionID][]time.Time, error) {
+	type start struct {
+		Tag string
+		At  time.Time
 	}
-	slices.Sort(activities)
 
-	return slices.Compact(activities), err
-}
-
-// RebuiltVersions returns the versions of those buckets that were lost and rebuilt.
-func (s SaleReports) RebuiltVersions(ctx context.Context, scopes []reservation.Scope) (map[reservation.VersionID]bool, error) {
 	parts := splitScopes(scopes)
-	tags, err := collect(ctx, s, "list the rebuilt buckets", pgx.RowTo[string], `
-		SELECT DISTINCT scope FROM seckill.audit_log
-		WHERE `+auditActivity+` = ANY (ARRAY(SELECT DISTINCT left(unnest($1::text[]), 128))) AND action = 'rebuild_started' AND scope = ANY ($2)`,
-		parts.activities, parts.tags)
+	starts, err := collect(ctx, s, "list the rebuilt buckets", pgx.RowToStructByPos[start], `
+		SELECT scope, at FROM seckill.audit_log
+		WHERE `+auditActivity+` = ANY (ARRAY(SELECT DISTINCT left(unnest($1::text[]), 128))) AND action = 'rebuild_started' AND scope = ANY ($2)
+		ORDER BY at`, parts.activities, parts.tags)
 
-	rebuilt := map[reservation.VersionID]bool{}
-	for _, tag := range tags {
-		scope, _ := reservation.ParseTag(tag) // it is one of the given scopes
-		rebuilt[scope.VersionID()] = true
+	rebuilds := map[reservation.VersionID][]time.Time{}
+	for _, started := range starts {
+		scope, _ := reservation.ParseTag(started.Tag) // it is one of the given scopes
+		rebuilds[scope.VersionID()] = append(rebuilds[scope.VersionID()], started.At)
 	}
 
-	return rebuilt, err
+	return rebuilds, err
 }
 
 // UnorderedClaimsOfUser lists the claims that exclude an order and name the user, in the versions of the user's buckets.

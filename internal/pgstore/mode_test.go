@@ -169,13 +169,13 @@ var free = []string{
 	"DeleteRuns", "DriftFoundOutsideRoutine", "ExpiredRoutineRuns", "Samples.NoteRound", "Purge.ClaimsLastKept", "Purge.QuotaCounts",
 
 	// Reads for the charts, and for buyers whom Redis has lost.
-	"SalesSpan", "RebuiltActivities", "UnorderedClaimsOfUser", "SaleReports.RebuiltVersions", "UnansweredReleases",
+	"SalesSpan", "SaleReports.Complete", "UnorderedClaimsOfUser", "SaleReports.Rebuilds", "UnansweredReleases",
 
 	// Sessions of the console.
 	"EndSession", "SessionEnded", "SessionSecret", "ClaimForm", "AnswerForm", "ReleaseForm",
 	// The sale reports.
 	"SaleReports.Due", "SaleReports.NoteCheckedAt", "SaleReports.NoteOutdated", "SaleReports.OrderMarks", "SaleReports.StockOfSKUs", "StockOfScopes", "SaleReports.StoredOrders", "Samples.DeleteAccounted", "SaleReports.Decided", "Decisions", "EachSaleOrder", "IsOperator", "ReleasedOfUser", "ReleasedOfVersions",
-	"ReturnedAt", "SaleReports.Save", "SaleReports.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
+	"OrderHistory", "SaleReports.Save", "SaleReports.List", "UnorderedClaims", "CurrentSince", "FirstClosed", "Restores",
 
 	// What the daemon has seen, for the status summary.
 	"AddRedisNodes", "NoteRedisNodesReconciled", "NoteLostOrdersKnown", "RedisNodes",
@@ -202,8 +202,8 @@ var free = []string{
 	"Jobs.Control", "Registry.Revision", "Registry.ActivityRevisions", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LastCompleteStart", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
 	"RequestFollowUp", "TakeRunRequests",
 
-	// Which closed buckets can get no further order.
-	"ClosedBuckets", "NoteDrained", "NoteNotQuiet", "NoteQuiet",
+	// Which buckets can get no further order.
+	"ClosedBuckets", "NoteDrained", "NoteEndedAndDrained", "NoteNotQuiet", "NoteQuiet",
 
 	// Which imported sales Redis still holds.
 	"LatelyImported", "NoteDropped", "NoteVersionsOnSale",

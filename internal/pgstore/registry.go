@@ -37,10 +37,11 @@ type RegisteredScope struct {
 	CurrentSince   time.Time // of the whole version; zero: it was never the activity's current one
 	CreatedAt      time.Time
 	UpdatedAt      time.Time
-	Imported       bool   // the shop's own tool made it
-	Rescheduled    bool   // its times were moved in place
-	RollFlags      string // those that an unfinished roll was started with
-	Rebuilding     bool   // Redis had lost it, and its rebuild is unfinished
+	Imported       bool      // the shop's own tool made it
+	Rescheduled    bool      // its times were moved in place
+	RollFlags      string    // those that an unfinished roll was started with
+	Rebuilding     bool      // Redis had lost it, and its rebuild is unfinished
+	DrainedAt      time.Time // zero: one of its buyers may still get an order
 
 	Level, Revision int64 // of the whole version: see [stockcount.Version]
 }
@@ -65,6 +66,16 @@ func (r RegisteredScope) SuccessorID() reservation.VersionID {
 // EndedBy reports whether the scope is closed, or its sale has ended by the given time.
 func (r RegisteredScope) EndedBy(t time.Time) bool {
 	return r.State == reservation.ScopeClosed || !r.EndsAt.After(t)
+}
+
+// NeedsKeys is [reservation.Bucket.NeedsKeys].
+func (r RegisteredScope) NeedsKeys() bool {
+	return reservation.Bucket{State: r.State, Drained: !r.DrainedAt.IsZero() && !r.Rebuilding}.NeedsKeys()
+}
+
+// EndedAndDrained reports whether the bucket needs no keys although it is not closed. A rebuild lets it sell again.
+func (r RegisteredScope) EndedAndDrained() bool {
+	return r.State != reservation.ScopeClosed && !r.NeedsKeys()
 }
 
 // Same reports whether both are the same row with the same values.
@@ -187,7 +198,8 @@ type ScopeFilter struct {
 const scopeColumns = `s.activity_id, s.sku_id, s.activity_version, s.bucket_id, s.initial, s.state,
 	s.starts_at, s.ends_at, s.retention_until, s.confirmed_at, s.held_by, s.held_reason, s.held_at,
 	coalesce(a.allocated, a.total), a.buckets, coalesce(a.successor, 0), a.moved_at IS NOT NULL, a.current_since, s.created_at, s.updated_at,
-	s.added, s.withdrawn, s.imported, s.rescheduled, coalesce(a.roll_flags, ''), s.rebuild_transfers IS NOT NULL, a.withheld_level, a.bookings`
+	s.added, s.withdrawn, s.imported, s.rescheduled, coalesce(a.roll_flags, ''), s.rebuild_transfers IS NOT NULL, a.withheld_level, a.bookings,
+	s.drained_at`
 
 // scopesWithVersions is each scope s with its version a. OFFSET 0 forces one lookup for each scope that is wanted.
 // A plain join reads the versions of all past sales.
@@ -252,12 +264,13 @@ func (s Registry) Scope(ctx context.Context, scope reservation.Scope) (Registere
 
 func scanScope(row pgx.CollectableRow) (RegisteredScope, error) {
 	var r RegisteredScope
-	var confirmedAt, heldAt, currentSince *time.Time
+	var confirmedAt, heldAt, currentSince, drainedAt *time.Time
 	var heldBy, heldReason *string
 	err := row.Scan(&r.Scope.ActivityID, &r.Scope.SKUID, &r.Scope.Version, &r.Scope.Bucket, &r.Initial, &r.State,
 		&r.StartsAt, &r.EndsAt, &r.RetentionUntil, &confirmedAt, &heldBy, &heldReason, &heldAt,
 		&r.Total, &r.Buckets, &r.Successor, &r.Rolled, &currentSince, &r.CreatedAt, &r.UpdatedAt, &r.Added, &r.Withdrawn, &r.Imported, &r.Rescheduled, &r.RollFlags,
-		&r.Rebuilding, &r.Level, &r.Revision)
+		&r.Rebuilding, &r.Level, &r.Revision, &drainedAt)
+	r.DrainedAt = moment(drainedAt)
 	r.StartsAt, r.EndsAt, r.RetentionUntil = r.StartsAt.UTC(), r.EndsAt.UTC(), r.RetentionUntil.UTC()
 	r.CreatedAt, r.UpdatedAt, r.ConfirmedAt, r.CurrentSince = r.CreatedAt.UTC(), r.UpdatedAt.UTC(), moment(confirmedAt), moment(currentSince)
 	if heldAt != nil {

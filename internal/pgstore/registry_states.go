@@ -145,7 +145,7 @@ func (s Registry) Reschedule(ctx context.Context, moves []MovedTimes, actor, rea
 			before, after := m.Before, m.After
 			batch.Queue(`UPDATE seckill.scope AS s SET `+appendTimesChange("$4")+` WHERE `+ofVersion, versionArgs(after.VersionID, string(m.Change))...)
 			batch.Queue(`
-				UPDATE seckill.scope SET starts_at = $4, ends_at = $5, rescheduled = true, updated_at = clock_timestamp()
+				UPDATE seckill.scope SET starts_at = $4, ends_at = $5, `+undrainIfEndsAt("$5")+`, rescheduled = true, updated_at = clock_timestamp()
 				WHERE `+ofVersion+` AND (starts_at, ends_at) <> ($4, $5)`, versionArgs(after.VersionID, after.StartsAt, after.EndsAt)...,
 			).Exec(func(moved pgconn.CommandTag) error {
 				if moved.RowsAffected() > 0 {
@@ -173,7 +173,8 @@ func timesMoved(before, after reservation.Version, actor, reason string) AuditEn
 
 // bucketColumns are the fields of a [reservation.Bucket]. $3 is [reconcile.RetentionMargin].
 const bucketColumns = `s.bucket_id, s.initial, s.confirmed_at IS NOT NULL, s.retention_until <= clock_timestamp() + $3,
-	(extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL, s.added - s.withdrawn, s.rebuild_transfers IS NOT NULL`
+	(extract(epoch FROM s.retention_until) * 1000)::bigint, s.state, s.held_at IS NOT NULL, s.added - s.withdrawn, s.rebuild_transfers IS NOT NULL,
+	s.drained_at IS NOT NULL AND s.rebuild_transfers IS NULL`
 
 // newestFirst is the versions n, with the condition of the index that has each activity's newest at one end.
 const newestFirst = `seckill.scope_allocation AS n WHERE n.total >= 0`
@@ -240,7 +241,7 @@ func (s Registry) listSKUs(ctx context.Context, chosen string, args ...any) ([]s
 	_, err = pgx.ForEachRow(rows, []any{
 		&anyAccepted, &sku.ActivityID, &sku.SKUID, &sku.Newest, &since, &v.Number, &v.Allocated, &v.Count, &v.StartsAt, &v.EndsAt,
 		&v.Imported, &v.Withheld, &v.Level, &v.Unasked, &v.Revision, &v.Successor, &v.Kept, &v.RowServedEarlier, &lostOrders, &v.Unreconciled,
-		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied, &b.Rebuilding,
+		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied, &b.Rebuilding, &b.Drained,
 	}, func() error {
 		if n := len(skus); n == 0 || skus[n-1].ActivityID != sku.ActivityID || skus[n-1].SKUID != sku.SKUID {
 			skus = append(skus, sku)

@@ -221,6 +221,14 @@ func (s SaleReports) Decided(ctx context.Context) ([]reservation.VersionID, erro
 		SELECT activity_id, sku_id, activity_version FROM `+versionsWithSaleReports+` WHERE decided AND stored_at >= sells_until`)
 }
 
+// Complete returns those of the versions whose report was stored after their sale, from every bucket, with nobody waiting.
+func (s SaleReports) Complete(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
+	return collect(ctx, s, "list the complete sale reports", pgx.RowToStructByPos[reservation.VersionID], `
+		SELECT activity_id, sku_id, activity_version FROM `+versionsWithSaleReports+`
+		WHERE (activity_id, sku_id, activity_version) IN (SELECT unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]))
+		  AND decided AND stored_at >= sells_until AND account #> '{unread,0}' IS NULL`, versionColumns(versions)...)
+}
+
 const releasedSQL = `SELECT activity_id, sku_id, activity_version, bucket_id, reservation_id, coalesce(user_id, ''), outcome, reason,
 	reserved_at, decided_at, has_order FROM seckill.released_reservation WHERE `
 
@@ -316,20 +324,29 @@ type Decision struct {
 	Last   time.Time
 }
 
+// AuditedScopes selects the audit entries of some buckets.
+type AuditedScopes struct {
+	Scopes []reservation.Scope
+	Before map[string]time.Time // by tag; a bucket that is not listed has no limit
+}
+
+func (a AuditedScopes) args() []any { return []any{splitScopes(a.Scopes).tags, a.Before} }
+
+// ofAuditedScopes is the condition whose parameters are [AuditedScopes.args].
+const ofAuditedScopes = `scope = ANY ($1) AND at < coalesce(($2::jsonb ->> scope)::timestamptz, 'infinity')`
+
 // Decisions reads them for each group of scopes, the newest first.
-func (s SaleReports) Decisions(ctx context.Context, groups [][]reservation.Scope) ([][]Decision, error) {
+func (s SaleReports) Decisions(ctx context.Context, groups []AuditedScopes) ([][]Decision, error) {
 	found, err := forEach(ctx, s.runBatch, groups, `
 		SELECT CASE WHEN action <> 'repair_ended' THEN substr(action, length('task_') + 1) WHEN detail ? 'task' THEN 'approved' ELSE 'repaired' END,
 		       coalesce(detail ->> 'kind', detail ->> 'check', ''),
 		       actor, CASE WHEN detail ? 'check' THEN '' ELSE reason END, count(*), max(at)
 		FROM seckill.audit_log
-		WHERE scope = ANY ($1) AND action IN ('repair_ended', 'task_resolved', 'task_rejected')
+		WHERE `+ofAuditedScopes+` AND action IN ('repair_ended', 'task_resolved', 'task_rejected')
 		  AND (action <> 'repair_ended' OR detail ->> 'outcome' = 'applied' OR detail ->> 'outcome' LIKE 'done:%')
-		GROUP BY 1, 2, 3, 4 ORDER BY 6 DESC, 1, 2`, tagsArgument, pgx.RowToStructByPos[Decision])
+		GROUP BY 1, 2, 3, 4 ORDER BY 6 DESC, 1, 2`, AuditedScopes.args, pgx.RowToStructByPos[Decision])
 	return found, failed("read the audit trail", err)
 }
-
-func tagsArgument(scopes []reservation.Scope) []any { return []any{splitScopes(scopes).tags} }
 
 // Restores counts the reservations that Redis had lost and that were restored from their orders.
 type Restores struct {
@@ -343,19 +360,19 @@ const restoredByRepair = `action = 'repair_ended' AND (detail ->> 'check' = 'los
 
 // Restores counts them for each group of scopes. A reservation counts once, however many entries name it. One that was
 // returned first is a late payment, not a loss.
-func (s SaleReports) Restores(ctx context.Context, groups [][]reservation.Scope) ([]Restores, error) {
+func (s SaleReports) Restores(ctx context.Context, groups []AuditedScopes) ([]Restores, error) {
 	found, err := forEach(ctx, s.runBatch, groups, `
 		WITH entries (reservation, id, action) AS (
-			SELECT subject, id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND `+restoredByRepair+`
+			SELECT subject, id, action FROM seckill.audit_log WHERE `+ofAuditedScopes+` AND `+restoredByRepair+`
 			UNION ALL
-			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'order_got_unit'
+			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE `+ofAuditedScopes+` AND action = 'order_got_unit'
 			UNION ALL
-			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE scope = ANY ($1) AND action = 'return'
+			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE `+ofAuditedScopes+` AND action = 'return'
 		)
 		SELECT count(*), count(*) FILTER (WHERE NOT repaired) FROM (
 			SELECT bool_or(action = 'repair_ended') AS repaired FROM entries
 			GROUP BY reservation HAVING min(id) FILTER (WHERE action <> 'return') = min(id)) AS restored`,
-		tagsArgument, pgx.RowToStructByPos[Restores])
+		AuditedScopes.args, pgx.RowToStructByPos[Restores])
 	return slices.Concat(found...), failed("count the restored reservations", err)
 }
 
@@ -377,12 +394,4 @@ func (s SaleReports) FirstClosed(ctx context.Context, activityID string) (closed
 			         WHERE action = 'scope_state' AND entry.scope = tag AND detail ->> 'state' = 'CLOSED' ORDER BY id LIMIT 1) AS first
 		WHERE activity_id = $1 AND state = 'CLOSED'`, activityID).Scan(&closed)
 	return closed, failed("read when the buckets were closed", err)
-}
-
-// ReturnedAt is when the daemon last set about returning the unit of a reservation's cancelled order. It is zero if it never did.
-func (s SaleReports) ReturnedAt(ctx context.Context, ref reservation.Ref) (time.Time, error) {
-	var at *time.Time
-	err := s.pool.QueryRow(ctx, `SELECT max(at) FROM seckill.audit_log WHERE action = 'return' AND scope = $1 AND detail -> 'reservations' ? $2`,
-		ref.Scope.Tag(), ref.ID).Scan(&at)
-	return moment(at), failed("read the audit trail", err)
 }

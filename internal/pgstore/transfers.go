@@ -36,7 +36,7 @@ func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Ver
 	var b reservation.Bucket
 	_, err = pgx.ForEachRow(rows, []any{
 		&v.Key.ActivityID, &v.Key.SKUID, &v.Key.Version, &v.Allocated, &v.Count, &v.Level, &v.StartsAt, &v.EndsAt, &v.RetentionUntil, &v.ReadAt,
-		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied, &b.Rebuilding,
+		&b.ID, &b.Initial, &b.Confirmed, &b.Expired, &b.RetentionMS, &b.State, &b.Held, &b.Supplied, &b.Rebuilding, &b.Drained,
 	}, func() error {
 		i, known := at[v.Key]
 		if !known {

@@ -254,6 +254,10 @@ func (c Chosen) forTimes(t Times) (Chosen, error) {
 		switch {
 		case b.State == reservation.ScopeClosed:
 			return LeftOut{Why: texts.Say("left_out.closed")}
+		case skipEnded && b.EndedAndDrained():
+			return LeftOut{Why: texts.Say("left_out.ended")}
+		case lost[b.Scope.VersionID()] && b.EndedAndDrained():
+			return LeftOut{Why: texts.Say("left_out.drained", "command", texts.RebuildCommand(b.Scope.ActivityID))}
 		case lost[b.Scope.VersionID()]: // its other buckets must not get other times
 			return LeftOut{Why: texts.Say("left_out.lost")}
 		case skipEnded && b.Ended():

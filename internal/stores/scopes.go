@@ -52,6 +52,7 @@ const (
 	ScopeMissing                          // Redis has lost it
 	ScopeHeldMissing                      // the same, and an operator holds it
 	ScopeAbandoned                        // the same, and an operator has closed it
+	ScopeDrained                          // the same, but its sale has ended and is drained, so it needs nobody
 )
 
 // ConditionOf classifies a scope.
@@ -66,6 +67,8 @@ func ConditionOf(r pgstore.RegisteredScope, snapshot redisstore.Snapshot) Condit
 		return ScopeHeld
 	case r.ConfirmedAt.IsZero():
 		return ScopeUnopened
+	case r.EndedAndDrained():
+		return ScopeDrained
 	case r.Hold != nil:
 		return ScopeHeldMissing
 	case r.State == reservation.ScopeClosed:

@@ -41,7 +41,7 @@ func (v Version) Keep(readings []Reading) Books {
 		b.Buckets[v.Buckets[i].ID] = r
 	}
 	for _, bucket := range v.Buckets {
-		if r := b.Buckets[bucket.ID]; bucket.State == reservation.ScopeClosed && r.Err == nil && r.WrongData == "" && !r.complete() {
+		if r := b.Buckets[bucket.ID]; !bucket.NeedsKeys() && r.Err == nil && r.WrongData == "" && !r.complete() {
 			b.giveUp(bucket.ID)
 		}
 	}

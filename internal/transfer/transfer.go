@@ -148,7 +148,7 @@ type Reading struct {
 	Err       error // why it could not be read
 }
 
-// StateGivenUp is the state of a bucket that Redis lost and an operator then closed. Its stock is
+// StateGivenUp is the state of a bucket that Redis has lost, and that is closed or drained. Its stock is
 // taken from registry and journal, and none of it is available.
 const StateGivenUp = "GIVEN_UP"
 

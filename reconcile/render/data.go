@@ -24,12 +24,13 @@ func writeJSON(w io.Writer, r *reconcile.Report, _ tally) error {
 // The kinds of rows in JSON Lines and CSV.
 const (
 	rowFinding      = "finding"
-	rowIncomplete   = "incomplete"   // what could not be read: an empty file must mean that nothing is wrong
-	rowNotMade      = "not_made"     // a check that had nothing to compare
-	rowUnregistered = "unregistered" // a sale of ours that was not compared
-	rowAccepted     = "accepted"     // a difference that an operator has accepted
-	rowOverdue      = "overdue"      // reservations that should have been decided by now
-	rowOmitted      = "omitted"      // findings that a stored report counts and does not contain
+	rowIncomplete   = "incomplete"           // what could not be read: an empty file must mean that nothing is wrong
+	rowNotMade      = "not_made"             // a check that had nothing to compare
+	rowUnregistered = "unregistered"         // a sale of ours that was not compared
+	rowAccepted     = "accepted"             // a difference that an operator has accepted
+	rowNotChecked   = "not_checked_in_redis" // a bucket that Redis has lost after its sale had drained
+	rowOverdue      = "overdue"              // reservations that should have been decided by now
+	rowOmitted      = "omitted"              // findings that a stored report counts and does not contain
 )
 
 // line is what every line of JSON Lines begins with.
@@ -77,6 +78,12 @@ func writeJSONL(w io.Writer, r *reconcile.Report, _ tally) error {
 			line
 			reconcile.Accepted
 		}{head(rowAccepted), a})
+	}
+	for _, s := range r.NotCheckedInRedis {
+		lines = append(lines, struct {
+			line
+			notCheckedRow
+		}{head(rowNotChecked), notCheckedRow{s}})
 	}
 	for _, group := range overdueGroups(r) {
 		lines = append(lines, struct {
@@ -157,6 +164,9 @@ func writeCSV(w io.Writer, r *reconcile.Report, _ tally) error {
 		rows = append(rows, csvRow{
 			kind: rowAccepted, check: a.Check, scope: &a.Scope, subject: a.Subject, message: a.Message, repair: reconcile.Repair{Detail: acceptedText(a, time.UTC).EN},
 		})
+	}
+	for _, s := range r.NotCheckedInRedis {
+		rows = append(rows, csvRow{kind: rowNotChecked, scope: &s})
 	}
 	for _, group := range overdueGroups(r) {
 		rows = append(rows, csvRow{kind: rowOverdue, subject: strings.Join(group.Sample, " "), message: WaitingText(group).EN})

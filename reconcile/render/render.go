@@ -412,9 +412,15 @@ func FirstSteps(r *reconcile.Report) (steps []texts.Text) {
 
 // verdictText says what the report's verdict means.
 func verdictText(r *reconcile.Report) texts.Text {
+	return texts.Sentences(append([]texts.Text{meaningOfVerdict(r)}, NotCheckedTexts(r)...)...)
+}
+
+func meaningOfVerdict(r *reconcile.Report) texts.Text {
 	switch {
-	case r.Verdict == reconcile.VerdictConsistent && len(r.Scopes) == 0:
+	case r.Verdict == reconcile.VerdictConsistent && len(r.Scopes)+len(r.NotCheckedInRedis) == 0:
 		return texts.Say("report.no_scopes")
+	case r.Verdict == reconcile.VerdictConsistent && len(r.Scopes) == 0:
+		return texts.Text{}
 	case r.Verdict == reconcile.VerdictConsistent:
 		return texts.Say("report.means_consistent")
 	case r.Verdict == reconcile.VerdictDrift:

@@ -26,7 +26,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 		addUnknownStatus(sheet, r)
 	case r.Verdict != reconcile.VerdictConsistent:
 		sheet.Line(texts.Say("report.unread"))
-	case r.Resting == 0 && len(r.Accepted) == 0:
+	case r.Resting+len(r.Accepted)+len(r.NotCheckedInRedis) == 0:
 		sheet.Line(texts.Say("report.no_scopes"))
 	}
 	if r.Resting > 0 {
@@ -37,7 +37,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	addList(sheet, table.Row{"NOT CHECKED", "WHY"}, slices.Sorted(maps.Keys(r.NotMade)), func(check string) table.Row {
 		return table.Row{check, texts.Label(r.NotMade[check])}
 	})
-	for _, line := range slices.Concat(UnregisteredTexts(r), PresumedTexts(r), acceptedTextsIn(r, t.zone)) {
+	for _, line := range slices.Concat(UnregisteredTexts(r), PresumedTexts(r), NotCheckedTexts(r), acceptedTextsIn(r, t.zone)) {
 		sheet.Line(line)
 	}
 	for _, line := range overdueTexts(r) {

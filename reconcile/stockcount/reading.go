@@ -72,7 +72,7 @@ type ScopeReading struct {
 	Asked     bool // has a row in the report
 	Full      bool // to be read in this round
 	Sibling   bool // only its stock is read, for the version's sum
-	Abandoned bool // Redis has lost it and an operator has closed it, so nothing of it is compared
+	Abandoned bool // Redis has lost it, and it is closed or drained, so nothing of it is compared with Redis
 
 	Owner *reservation.OwnerChange // of an imported version, shared by its buckets
 

@@ -87,7 +87,8 @@ type candidate struct {
 	scope   reservation.Scope
 	buckets int64 // of its version; 0: not known
 	held    bool
-	opened  bool // Redis has held it
+
+	registered pgstore.RegisteredScope // zero if the registry lacks it, or was not read
 }
 
 // candidates are the scopes named, or else the registered ones.
@@ -109,7 +110,7 @@ func (i *Inspector) candidates(ctx context.Context, in In) ([]candidate, error) 
 	}
 	all := make([]candidate, len(registered))
 	for k, r := range registered {
-		all[k] = candidate{r.Scope, r.Buckets, r.Hold != nil, !r.ConfirmedAt.IsZero()}
+		all[k] = candidate{r.Scope, r.Buckets, r.Hold != nil, r}
 	}
 	if len(named) == 0 {
 		return all, nil

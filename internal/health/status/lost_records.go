@@ -4,28 +4,58 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
 )
 
-// lostRecords says which of the searched buckets have lost their reservations, whether or not they were rebuilt since.
+// losses lists the searched sales that have lost their reservations, whether or not they were rebuilt since.
 // It needs PostgreSQL.
-func (i *Inspector) lostRecords(ctx context.Context, searched []candidate, unread *[]Unread) []texts.Text {
-	if len(searched) == 0 {
-		return nil
-	}
-	scopes := scopesOf(searched)
-	activities, err := i.Stores.Postgres.SaleReports.RebuiltActivities(ctx, scopes)
-	addUnread(unread, SourcePostgres, err)
-	for k, stock := range i.Stores.Redis.Snapshots(ctx, scopes) {
-		if searched[k].opened && stock.Err == nil && !stock.Configured() {
-			activities = append(activities, scopes[k].ActivityID)
+func (i *Inspector) losses(ctx context.Context, searched []candidate, unread *[]Unread) []salereport.Loss {
+	var opened []pgstore.RegisteredScope
+	for _, c := range searched {
+		if !c.registered.ConfirmedAt.IsZero() {
+			opened = append(opened, c.registered)
 		}
 	}
-	slices.Sort(activities)
-	return salereport.LostRecords(slices.Compact(activities))
+	if opened == nil {
+		return nil
+	}
+
+	missing := map[reservation.VersionID]bool{}
+	for k, stock := range i.Stores.Redis.Snapshots(ctx, pgstore.ScopesOf(opened)) {
+		if stock.Err == nil && !stock.Configured() {
+			missing[opened[k].Scope.VersionID()] = true
+		}
+	}
+
+	losses, err := i.SaleReports.Losses(ctx, opened, missing)
+	addUnread(unread, SourcePostgres, err)
+
+	return losses
+}
+
+// mayBeAffectedBy reports whether the loss may hide a purchase that the user asks about. It hides none if a report names the
+// sale's buyers, or if the user has an active order of that SKU. Nor does it concern a user whose purchases are all in other
+// activities, one of them after the loss.
+func (f UserFinding) mayBeAffectedBy(loss salereport.Loss) bool {
+	inActivity := false
+	var newest time.Time
+
+	for _, e := range f.Reservations {
+		if e.Scope.ActivityID == loss.ActivityID && e.Scope.SKUID == loss.SKUID && hasActiveOrder(e.Record) {
+			return false
+		}
+
+		p := salereport.PurchaseOf(e.Input.Member, e.Record)
+		inActivity = inActivity || e.Scope.ActivityID == loss.ActivityID
+		newest = slices.MaxFunc([]time.Time{newest, p.ReservedAt, p.DecidedAt}, time.Time.Compare)
+	}
+
+	return !loss.Reported && (inActivity || !newest.After(loss.Until))
 }
 
 // notFound does not deny a purchase whose record may have been lost.

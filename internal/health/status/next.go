@@ -16,7 +16,6 @@ import (
 type Next struct {
 	Does     texts.Text   // what
 	Why      texts.Text   // the evidence that it rests on
-	Row      string       // of the decision table; empty if it decides nothing
 	When     texts.Text   // in words
 	At       time.Time    // the earliest time, on the clock of the scope's node; zero: no time is set
 	HeldBack []texts.Text // what keeps it from happening
@@ -31,7 +30,7 @@ func (now situation) next(e Explanation, c config.Config) Next {
 	if e.Against != nil {
 		return now.withTasks(contradicted(e), e)
 	}
-	n := Next{Does: does(e), Why: why(e), Row: worker.RowName(e.Action.Row)}
+	n := Next{Does: does(e), Why: why(e)}
 	job, every := firstWorker(e, c)
 	n.When, n.At = when(e, job, every)
 
@@ -41,7 +40,6 @@ func (now situation) next(e Explanation, c config.Config) Next {
 		if a.Verb == reservation.VerbResend { // the table still says "wait", and this send is not one of the resends
 			e.Action = a
 			n.Does, n.Why = texts.Say("next.send"), why(e)
-			n.Row = worker.RowName(a.Row)
 		}
 		e.Input.Member.ExpiryScoreMS = atMS
 		n.When, n.At = when(e, worker.JobEarlyRecovery, earlyEvery)
@@ -81,6 +79,8 @@ func undecided(e Explanation) Next {
 	switch {
 	case hasUnread(e, SourceRedis):
 		return Next{Does: texts.Say("next.unread"), Why: texts.Say("problem.away", "service", "Redis"), When: texts.Say("next.unread_when")}
+	case e.ScopeLost && e.needsNoKeys:
+		return Next{Does: texts.Say("next.postgres_only"), Why: texts.Say("next.sale_over"), When: never}
 	case e.ScopeLost:
 		const kind = reservation.TaskConfigMissing
 		return Next{Does: texts.Say("next.scope_lost"), Why: titled(kind), When: texts.Say("next.by_person", "kind", kind)}
@@ -184,9 +184,9 @@ func when(e Explanation, job string, every time.Duration) (texts.Text, time.Time
 		}
 		return texts.Say("next.unindexed"), time.Time{}
 	}
-	text, at := texts.Say("next.soon", "job", job, "every", every), max(due, now)
+	text, at := texts.Say("next.soon", "time", duration(every.Milliseconds())), max(due, now)
 	if due > now {
-		text = texts.Say("next.later", "due", duration(due-now), "job", job, "every", every)
+		text = texts.Say("next.later", "due", duration(due-now))
 	}
 	if e.Action.Verb == reservation.VerbWait && e.Action.DeferMS > at {
 		text = texts.Clauses(text, texts.Say("next.again", "after", duration(e.Action.DeferMS-at)))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reservation"
@@ -51,7 +52,9 @@ func (i *Inspector) Request(ctx context.Context, requestID string, in In) (Reque
 	if len(f.Results)+len(f.Orders)+len(f.Unread) > 0 {
 		return f, nil
 	}
-	if f.Unknown = i.lostRecords(ctx, searched, &f.Unread); len(f.Unread) > 0 {
+
+	f.Unknown = salereport.LostRecords(i.losses(ctx, searched, &f.Unread)) // no report has request ids
+	if len(f.Unread) > 0 {
 		return f, nil
 	}
 	return f, notFound("no such request in any registered scope", f.Unknown)

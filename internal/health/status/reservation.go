@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/report/salereport"
@@ -33,7 +34,9 @@ type Explanation struct {
 	Next      Next
 	Unread    []Unread
 
-	gate releaseGate
+	gate        releaseGate
+	history     pgstore.OrderHistory
+	needsNoKeys bool // only PostgreSQL has it, and its bucket is closed or drained
 }
 
 // ErrNoReservation means that neither Redis nor PostgreSQL knows the id.
@@ -60,44 +63,49 @@ func (i *Inspector) explain(ctx context.Context, id string, where []candidate, n
 	member, found := i.find(ctx, &e, where)
 	if !found {
 		member.ID, member.Missing = id, true
-		e.Story, e.Next = i.story(ctx, e, member), now.next(e, i.Config)
+		i.readHistory(ctx, &e)
+		e.Story, e.Next = i.story(e, member), now.next(e, i.Config)
 		return e
 	}
+
 	e.Scope = member.Scope
 	if i.Stores.RedisErr == nil && !hasUnread(e, SourceRedis) {
 		i.decide(ctx, &e, member)
 		i.readGate(ctx, &e)
-		e.PaidLate = i.paidLate(ctx, &e, member)
 	}
-	e.Story, e.Next = i.story(ctx, e, member), now.next(e, i.Config)
+
+	i.readHistory(ctx, &e)
+	e.PaidLate = member.Missing && hasActiveOrder(e.Record) && !e.history.ReturnedAt.IsZero()
+
+	e.Story, e.Next = i.story(e, member), now.next(e, i.Config)
 	e.addWaitReason(func() worker.Group { return i.consumerGroup(ctx, e.Scope.ActivityID) })
 	return e
 }
 
-func (i *Inspector) story(ctx context.Context, e Explanation, m reservation.Member) texts.Text {
+func (i *Inspector) story(e Explanation, m reservation.Member) texts.Text {
 	if hasUnread(e, SourcePostgres) || hasUnread(e, SourceRedis) && !inPostgres(e.Record) {
 		return texts.Text{}
 	}
+
 	p := salereport.PurchaseOf(m, e.Record)
-	if p.Outcome == salereport.Cancelled && !p.HoldsUnit && !hasUnread(e, SourceRedis) {
-		p.ReturnedAt, _ = i.Stores.Postgres.SaleReports.ReturnedAt(ctx, p.Ref) // without it the story ends with the cancellation
+	p.OrderHistory = e.history
+
+	if p.Outcome == salereport.Cancelled && hasUnread(e, SourceRedis) { // only Redis shows that the return has happened
+		p.ReturnedAt = time.Time{}
 	}
-	if e.PaidLate {
-		return texts.Sentences(p.Story(i.zone()), texts.Say("story.paid_late"))
-	}
+
 	return p.Story(i.zone())
 }
 
-// paidLate tells an order that was paid after its unit was returned from one whose reservation Redis has lost.
-func (i *Inspector) paidLate(ctx context.Context, e *Explanation, m reservation.Member) bool {
-	if !m.Missing || !hasActiveOrder(e.Record) {
-		return false
+// readHistory reads what became of the reservation's order, if it has one.
+func (i *Inspector) readHistory(ctx context.Context, e *Explanation) {
+	if len(e.Record.Orders) == 0 || hasUnread(*e, SourcePostgres) {
+		return
 	}
 
-	returnedAt, err := i.Stores.Postgres.SaleReports.ReturnedAt(ctx, reservation.Ref{Scope: m.Scope, ID: m.ID})
+	history, err := i.Stores.Postgres.SaleReports.OrderHistory(ctx, reservation.Ref{Scope: e.Scope, ID: e.ID})
 	addUnread(&e.Unread, SourcePostgres, err)
-
-	return !returnedAt.IsZero()
+	e.history = history
 }
 
 func hasActiveOrder(r reservation.Record) bool {
@@ -151,6 +159,7 @@ func (i *Inspector) find(ctx context.Context, e *Explanation, where []candidate)
 func (e *Explanation) lost(where []candidate) (reservation.Member, bool) {
 	owner, known := ownerOf(e.Record, where)
 	e.Held = owner.held
+	e.needsNoKeys = !owner.registered.NeedsKeys()
 	return reservation.Member{Scope: owner.scope, ID: e.ID, Missing: true}, known
 }
 

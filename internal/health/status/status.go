@@ -46,6 +46,7 @@ type Status struct {
 	Backlogs    []redisstore.Backlog       // of Scopes
 	Stocks      []redisstore.Snapshot      // of Scopes
 	Retired     map[reservation.Scope]bool // see [figures.Retired]
+	Drained     map[reservation.Scope]bool // see [figures.Drained]
 	Abandoned   map[reservation.Scope]bool // see [figures.Abandoned]
 	Waiting     []worker.Counted           // undecided reservations by row, verb and cause
 	Checked     int                        // reservations that Waiting counts
@@ -91,6 +92,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 	if s.PostgresErr == nil {
 		f.Snapshots = s.Stocks
 		s.Retired = f.bucketsThatAre(figures.Retired)
+		s.Drained = f.bucketsThatAre(figures.Drained)
 		s.Abandoned = f.bucketsThatAre(figures.Abandoned)
 	}
 	f.redisErr = s.RedisErr

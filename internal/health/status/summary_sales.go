@@ -236,7 +236,8 @@ func (f *facts) rebuildsFirst(tasks []Problem) []Problem {
 	lost := false
 	for i, s := range f.Scopes {
 		b := f.Snapshots[i]
-		lost = lost || s.State != reservation.ScopeClosed && (s.Rebuilding || b.Err == nil && !b.Configured() && !s.ConfirmedAt.IsZero())
+		gone := b.Err == nil && !b.Configured() && !s.ConfirmedAt.IsZero()
+		lost = lost || (s.NeedsKeys() && (s.Rebuilding || gone))
 	}
 	for i, p := range tasks {
 		if lost && p.cause == pgauthority.NotRefenced {

@@ -66,7 +66,9 @@ func (i *Inspector) User(ctx context.Context, userID string, in In) (UserFinding
 	})
 	if i.Stores.PostgresErr == nil {
 		i.released(ctx, &f, userID, in, own)
-		f.Unknown = i.lostRecords(ctx, own, &f.Unread)
+
+		losses := i.losses(ctx, own, &f.Unread)
+		f.Unknown = salereport.LostRecords(slices.DeleteFunc(losses, func(l salereport.Loss) bool { return !f.mayBeAffectedBy(l) }))
 	}
 
 	f.Omitted = f.omission()

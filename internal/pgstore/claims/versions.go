@@ -16,7 +16,7 @@ type Version struct {
 	Number, Buckets int64
 	RetentionUntil  time.Time
 	Expired         bool
-	Drained         []int64 // the closed buckets that can get no further order, in ascending order
+	Drained         []int64 // the closed or ended buckets that can get no further order, in ascending order
 }
 
 // ErrCannotTell means that the server is a standby.

@@ -93,6 +93,8 @@ func stateAfter(bucket pgstore.RegisteredScope, pauses pgstore.Pauses) texts.Tex
 		return sales.PausedBy(others[0])
 	case bucket.State != reservation.ScopeActive && !pauses.OnlyRebuild():
 		return texts.Say("rebuild.stays", "bucket", bucket.Scope.Bucket, "state", bucket.State)
+	case !bucket.DrainedAt.IsZero():
+		return texts.Say("rebuild.drained")
 	case bucket.Imported:
 		return texts.Say("rebuild.imported")
 	default:

@@ -52,6 +52,7 @@ type Version struct {
 	// cancelled lists all cancelled orders, whether or not they hold a unit.
 	cancelled []reservation.Ref
 
+	drained    bool       // its sale has ended, and needs a rebuild only to sell again
 	awaitsShop bool       // it is imported, and only the rebuild keeps it paused
 	restocks   texts.Text // what becomes of the cancelled orders of an imported sale
 }
@@ -197,6 +198,11 @@ func (b *Rebuilder) findLost(ctx context.Context, activityID string) (*Plan, err
 		first = end
 	}
 
+	// Nobody waits for a drained sale. It is rebuilt only if an operator asks for an activity that has nothing else to rebuild.
+	if b.admit != nil || slices.ContainsFunc(p.Versions, func(v *Version) bool { return !v.drained }) {
+		p.Versions = slices.DeleteFunc(p.Versions, func(v *Version) bool { return v.drained })
+	}
+
 	if b.admit != nil {
 		return p, b.admit(ctx, p)
 	}
@@ -207,7 +213,7 @@ func (b *Rebuilder) findLost(ctx context.Context, activityID string) (*Plan, err
 // lostVersion plans the rebuild of one version. It returns nil if every bucket is intact or closed. An unreachable bucket
 // may be lost, so its version is listed, and refused.
 func (b *Rebuilder) lostVersion(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) *Version {
-	v := &Version{VersionID: buckets[0].Scope.VersionID(), buckets: buckets}
+	v := &Version{VersionID: buckets[0].Scope.VersionID(), buckets: buckets, drained: true}
 	needed := false
 	for i, bucket := range buckets {
 		snapshot := snapshots[i]
@@ -221,6 +227,7 @@ func (b *Rebuilder) lostVersion(buckets []pgstore.RegisteredScope, snapshots []r
 		if lost || bucket.Rebuilding || snapshot.Unreachable() {
 			v.Scopes = append(v.Scopes, bucket.Scope)
 			needed = needed || bucket.State != reservation.ScopeClosed
+			v.drained = v.drained && !bucket.NeedsKeys()
 		}
 
 		if why := b.obstacle(bucket, snapshot); !why.IsZero() {

@@ -106,7 +106,7 @@ func (r *Recovery) activitiesWithLosses(ctx context.Context) (activities []strin
 		if meta.Err != nil {
 			return nil, meta.Err
 		}
-		if meta.State == "" || open[i].Rebuilding {
+		if open[i].NeedsKeys() && (meta.State == "" || open[i].Rebuilding) {
 			activities = append(activities, open[i].Scope.ActivityID)
 		}
 	}

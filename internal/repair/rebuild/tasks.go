@@ -9,7 +9,7 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// LostBuckets lists the buckets of an activity that call for a config_missing task. It changes nothing.
+// LostBuckets lists the buckets of an activity that [Rebuilder.Run] would rebuild, except for closed ones. It changes nothing.
 func (b *Rebuilder) LostBuckets(ctx context.Context, activityID string) ([]reservation.Scope, error) {
 	p, err := b.findLost(ctx, activityID)
 	if err != nil {

@@ -12,6 +12,7 @@ type redisCounters struct {
 	undecided  Count
 	returned   Count
 	anyRetired bool
+	anyDrained bool
 }
 
 func sumCounters(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot) redisCounters {
@@ -28,6 +29,8 @@ func sumCounters(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snaps
 			sum.available += Count(buckets[i].Initial)
 		case Retired:
 			sum.anyRetired = true
+		case Drained:
+			sum.anyDrained = true
 		default: // its counters are unknown
 		}
 	}
@@ -40,7 +43,7 @@ func sumCounters(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snaps
 func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot, orders Orders) Figures {
 	redis := sumCounters(buckets, snapshots)
 
-	if redis.anyRetired {
+	if redis.anyRetired || redis.anyDrained {
 		if orders.Holding == Unknown {
 			// The count does not depend on Redis. All units count as reserved, and [Join] removes those that have moved on.
 			redis.reserved = Allocated(buckets)
@@ -66,7 +69,22 @@ func estimate(buckets []pgstore.RegisteredScope, snapshots []redisstore.Snapshot
 	f.Units.HeldForWaiting = min(redis.undecided, withoutOrder)
 	f.Buyers.Ordered = f.Units.Sold
 
+	if redis.anyDrained && !orders.CountedAt.IsZero() {
+		f.inferUnsold(Allocated(buckets), orders)
+	}
+
 	return f
+}
+
+// inferUnsold works out the unsold units of a version that Redis has lost: 40 of 100 after 60 orders. If an order is not
+// active, only Redis knew whether it still held its unit.
+func (f *Figures) inferUnsold(units Count, orders Orders) {
+	f.Units.Left = max(units-f.Units.Sold, 0)
+
+	if orders.Cancelled+orders.UnknownStatus > 0 {
+		f.Units.Left = Unknown
+		f.Units.HeldByCancelled = Unknown
+	}
 }
 
 // applyOrders divides the units that decided reservations are holding into sold ones and those of cancelled orders, which

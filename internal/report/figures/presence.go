@@ -14,6 +14,7 @@ const (
 	Present    Presence = iota
 	Unopened            // it has not been written to Redis yet
 	Retired             // it is gone, after a roll had closed it and moved its units on. Nothing rebuilds it
+	Drained             // it is gone, after its sale had ended and drained. It needs a rebuild only to sell again
 	Abandoned           // it is gone with its units, and is closed
 	Lost                // it is gone with its units, and must be rebuilt or closed
 	Unreadable          // Redis did not answer, or answered with an error
@@ -33,6 +34,8 @@ func PresenceOf(bucket pgstore.RegisteredScope, s redisstore.Snapshot) Presence 
 		return Unopened
 	case !answered:
 		return Unreadable
+	case bucket.EndedAndDrained():
+		return Drained
 	case closed:
 		return Abandoned
 	default:

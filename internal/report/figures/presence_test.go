@@ -27,6 +27,8 @@ func TestOnlyARolledOrUnopenedBucketMayBeMissing(t *testing.T) {
 		"prepared":               {pgstore.RegisteredScope{State: reservation.ScopePrepared}, Unopened, Unopened, true},
 		"selling":                {pgstore.RegisteredScope{State: reservation.ScopeActive, ConfirmedAt: opened}, Lost, Unreadable, false},
 		"closed":                 {pgstore.RegisteredScope{State: reservation.ScopeClosed, ConfirmedAt: opened}, Abandoned, Unreadable, false},
+		"drained":                {pgstore.RegisteredScope{State: reservation.ScopeActive, ConfirmedAt: opened, DrainedAt: opened}, Drained, Unreadable, false},
+		"being rebuilt":          {pgstore.RegisteredScope{State: reservation.ScopePaused, ConfirmedAt: opened, DrainedAt: opened, Rebuilding: true}, Lost, Unreadable, false},
 		"rolled":                 {pgstore.RegisteredScope{State: reservation.ScopeClosed, ConfirmedAt: opened, Rolled: true}, Retired, Unreadable, true},
 		"rolled, but still open": {pgstore.RegisteredScope{State: reservation.ScopeActive, ConfirmedAt: opened, Rolled: true}, Lost, Unreadable, false},
 	} {

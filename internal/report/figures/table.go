@@ -18,7 +18,7 @@ type Sources struct {
 }
 
 // Table holds the figures of many versions. Their sums leave out the buckets that Redis did not show, except for
-// [Unopened] ones, and the [Retired] ones of a version whose order count does not depend on Redis (see [Orders].Holding).
+// [Unopened] ones, and the [Retired] or [Drained] ones of a version whose order count does not depend on Redis (see [Orders].Holding).
 type Table struct {
 	versions, chains map[reservation.VersionID]Figures // a chain is under its last version
 	last             map[reservation.VersionID]reservation.VersionID

@@ -75,7 +75,7 @@ func (c *comparer) judge(ctx context.Context, versions []*version) error {
 // keepsVerdict reports whether the version cannot be reconciled, or need not be: it then takes the verdict of its stored
 // sale report, which was consistent and saw the same numbers.
 func (v *version) keepsVerdict() bool {
-	if !v.inRedis() || v.source == Stored && !v.whole() {
+	if !v.inRedis() || (v.source == Stored && !v.whole()) || !v.frozenAt().IsZero() {
 		return true
 	}
 	s := v.stored

@@ -43,7 +43,8 @@ type Purchase struct { //nolint:recvcheck // templates call its methods on value
 	OrderGone  bool // it had an order, which the order view no longer shows
 	ReservedAt time.Time
 	DecidedAt  time.Time // of the order, the refusal or the release
-	ReturnedAt time.Time // of a cancelled order's unit
+
+	pgstore.OrderHistory
 
 	HasOrderTime bool // its hash has the order's time instead of its own
 }
@@ -146,13 +147,44 @@ func (p Purchase) Story(zone *time.Location) texts.Text {
 			ended = texts.Say("story.order_gone")
 		}
 	}
-	if p.Outcome == Cancelled && !p.HoldsUnit && !p.ReturnedAt.IsZero() {
-		ended = texts.Sentences(ended, texts.Say("story.returned", "at", when(p.ReturnedAt, zone)))
+	return texts.Sentences(append([]texts.Text{began, ended}, p.afterTheOrder(zone)...)...)
+}
+
+// PaidLate reports whether the order was cancelled, and is active again.
+func (p Purchase) PaidLate() bool { return p.Outcome == Ordered && !p.ReturnedAt.IsZero() }
+
+// afterTheOrder tells of the order's cancellation and payment.
+func (p Purchase) afterTheOrder(zone *time.Location) (sentences []texts.Text) {
+	switch {
+	case p.PaidLate():
+		return p.latePayment(zone)
+	case p.Outcome == Cancelled && !p.HoldsUnit && !p.ReturnedAt.IsZero():
+		sentences = append(sentences, texts.Say("story.returned", "at", when(p.ReturnedAt, zone)))
+	case p.Outcome == Ordered && p.Paid != nil && *p.Paid:
+		sentences = append(sentences, texts.Say("story.paid"))
 	}
+
 	if p.HasOrderTime {
-		ended = texts.Sentences(ended, texts.Say("story.order_time"))
+		sentences = append(sentences, texts.Say("story.order_time"))
 	}
-	return texts.Sentences(began, ended)
+
+	return sentences
+}
+
+func (p Purchase) latePayment(zone *time.Location) []texts.Text {
+	cancelled := texts.Say("story.cancelled_and_returned", "at", when(p.ReturnedAt, zone))
+	if !p.ReservedAt.IsZero() { // a return deletes the reservation, so the payment has overtaken it
+		cancelled = texts.Say("story.found_cancelled", "at", when(p.ReturnedAt, zone))
+	}
+
+	switch {
+	case p.Paid != nil && !*p.Paid:
+		return []texts.Text{cancelled, texts.Say("story.revived")}
+	case p.RevivedAt.IsZero():
+		return []texts.Text{cancelled, texts.Say("story.paid_late")}
+	default:
+		return []texts.Text{cancelled, texts.Say("story.paid_late_at", "at", when(p.RevivedAt, zone))}
+	}
 }
 
 func when(at time.Time, zone *time.Location) texts.Text {

@@ -71,9 +71,9 @@ func (r *Reader) Read(ctx context.Context, q Query) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	scopes := make([][]reservation.Scope, len(readings))
+	scopes := make([]pgstore.AuditedScopes, len(readings))
 	for i, s := range readings {
-		scopes[i] = pgstore.ScopesOf(s.stock.Scopes)
+		scopes[i] = s.audited()
 	}
 	decisions, err := r.Postgres.SaleReports.Decisions(ctx, scopes)
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/pgstore"
@@ -55,9 +54,9 @@ const listDeleted = "its list of buyers who got no order was deleted, as by purg
 // seckill_operator, and then only once the audit trail has the export. Errors are those of [Reader.Read].
 func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedList, error) {
 	list := &ReleasedList{Schema: 1, ActivityID: q.ActivityID, MadeAt: time.Now().UTC(), Buyers: []pgstore.ReleasedReservation{}, Unread: []Unread{}}
-	var scopes []reservation.Scope
+	var buckets []pgstore.RegisteredScope
 	err := r.eachSKU(ctx, q, func(s *skuReading) error {
-		scopes = append(scopes, pgstore.ScopesOf(s.stock.Scopes)...)
+		buckets = append(buckets, s.stock.Scopes...)
 		for _, v := range s.versions {
 			rows, err := s.released(ctx, v)
 			if err != nil {
@@ -73,7 +72,7 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 		return nil
 	})
 	if err == nil {
-		list.Unknown, err = r.unknownIn(ctx, scopes)
+		list.Unknown, err = r.unknownIn(ctx, buckets)
 	}
 	if err == nil {
 		list.RealIDs, err = r.Postgres.IsOperator(ctx)
@@ -92,36 +91,6 @@ func (r *Reader) Released(ctx context.Context, q Query, by Export) (*ReleasedLis
 		}
 	}
 	return list, nil
-}
-
-// UnknownBuyers is [ReleasedList].Unknown, without an export.
-func (r *Reader) UnknownBuyers(ctx context.Context, activityID, skuID string) ([]texts.Text, error) {
-	registered, err := r.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: activityID, SKUID: skuID})
-	if err != nil {
-		return nil, err
-	}
-	return r.unknownIn(ctx, pgstore.ScopesOf(registered))
-}
-
-func (r *Reader) unknownIn(ctx context.Context, scopes []reservation.Scope) ([]texts.Text, error) {
-	rebuilt, err := r.Postgres.SaleReports.RebuiltActivities(ctx, scopes)
-	return LostRecords(rebuilt), err
-}
-
-// namedActivities is how many activities [LostRecords] names.
-const namedActivities = 5
-
-// LostRecords says what is unknown about the buyers of activities whose keys Redis has lost. A rebuild restores only
-// the reservations that have an order.
-func LostRecords(activities []string) []texts.Text {
-	if len(activities) == 0 {
-		return nil
-	}
-	named := strings.Join(activities[:min(len(activities), namedActivities)], ", ")
-	if len(activities) > namedActivities {
-		named += ", …"
-	}
-	return []texts.Text{texts.Say("buyers.lost", "n", len(activities), "activities", named)}
 }
 
 // released lists a version's reservations that ended without an order, by their id.

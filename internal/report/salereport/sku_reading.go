@@ -150,7 +150,7 @@ func (r *Reader) count(ctx context.Context, skus []*skuReading, wanted []*versio
 	if err := r.readStored(ctx, wanted); err != nil {
 		return err
 	}
-	if err := r.readRebuilds(ctx, only(wanted, (*version).inRedis)); err != nil {
+	if err := r.readRebuilds(ctx, only(wanted, mayBeRebuilt)); err != nil {
 		return err
 	}
 	for _, v := range wanted {
@@ -192,6 +192,8 @@ func (r *Reader) readStored(ctx context.Context, versions []*version) error {
 	return nil
 }
 
+func mayBeRebuilt(v *version) bool { return v.inRedis() || !v.drainedAt().IsZero() }
+
 func (r *Reader) readRebuilds(ctx context.Context, versions []*version) error {
 	var scopes []reservation.Scope
 	for _, v := range versions {
@@ -201,9 +203,9 @@ func (r *Reader) readRebuilds(ctx context.Context, versions []*version) error {
 		return nil
 	}
 
-	rebuilt, err := r.Postgres.SaleReports.RebuiltVersions(ctx, scopes)
+	rebuilds, err := r.Postgres.SaleReports.Rebuilds(ctx, scopes)
 	for _, v := range versions {
-		v.rebuilt = rebuilt[v.VersionID]
+		v.rebuilds = rebuilds[v.VersionID]
 	}
 
 	return err

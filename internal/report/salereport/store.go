@@ -112,7 +112,7 @@ func (r *Reader) ready(ctx context.Context, due []pgstore.DueSaleReport) (ready 
 	if len(versions) == 0 {
 		return nil, nil
 	}
-	var unchanged []reservation.VersionID
+	var unchanged []*version
 	orders, err := r.Postgres.SaleReports.OrderMarks(ctx, idsOf(versions))
 	if err != nil {
 		return nil, err
@@ -123,13 +123,16 @@ func (r *Reader) ready(ctx context.Context, due []pgstore.DueSaleReport) (ready 
 			d.SeenOrders = orders[i]
 			ready = append(ready, d)
 		} else {
-			unchanged = append(unchanged, v.VersionID)
+			unchanged = append(unchanged, v)
 		}
 	}
 	if unchanged == nil {
 		return ready, nil
 	}
-	return ready, r.Postgres.SaleReports.NoteCheckedAt(ctx, unchanged)
+	if err := r.noteDrained(ctx, unchanged); err != nil {
+		return nil, err
+	}
+	return ready, r.Postgres.SaleReports.NoteCheckedAt(ctx, idsOf(unchanged))
 }
 
 // mustWait reports whether it is too early for the sale report that is due. What is left of a damaged version is better than
@@ -179,14 +182,24 @@ func (r *Reader) storeSome(ctx context.Context, due []pgstore.DueSaleReport, com
 		versions = append(versions, a.version)
 		reservations += a.numbers.reserved + a.numbers.released
 	}
+
+	var saved []*version
+
 	unjudged := comparer.judge(ctx, versions)
 	for _, a := range reports {
 		if unjudged != nil {
 			fail(a.VersionID, unjudged)
 		} else if err := r.Postgres.SaleReports.Save(ctx, a.VersionID, a.counted, a.counted.Buyers.Waiting == 0, a.released); err != nil {
 			fail(a.VersionID, err)
+		} else {
+			saved = append(saved, a.version)
 		}
 	}
+
+	if err := r.noteDrained(ctx, saved); err != nil { // the next look tries again
+		failures = append(failures, err)
+	}
+
 	return tried, failures
 }
 

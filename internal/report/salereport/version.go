@@ -22,7 +22,7 @@ type version struct {
 	moving   bool                  // units may be on their way to or from a bucket
 	stored   *counted
 	storedAt *time.Time
-	rebuilt  bool // Redis has lost a bucket, which was then rebuilt from the orders
+	rebuilds []time.Time // when each rebuild of a lost bucket began, the earliest first
 
 	source     Source
 	orders     []pgstore.SaleOrder
@@ -108,7 +108,7 @@ func (v *version) chooseSource() {
 		v.unread = append(v.unread, Unread{reconcile.SourceRedis, v.String(), v.away.Error()})
 	}
 	switch {
-	case v.whole():
+	case v.whole() && v.frozenAt().IsZero():
 		v.source = Live
 	case v.stored != nil:
 		v.source = Stored
@@ -144,7 +144,7 @@ func (v *version) conclude(hasPaid bool) {
 	case OrdersOnly:
 		c.forgetRedis()
 	default:
-		if v.rebuilt {
+		if len(v.rebuilds) > 0 {
 			v.recoverHistory()
 		}
 	}

@@ -79,6 +79,7 @@ func (s *sweep) watchedVersions(ctx context.Context) (versions []*version, err e
 		}
 		v := versions[len(versions)-1]
 		v.ended = v.ended && s.hasEnded(r)
+		s.needsNoKeys[r.Scope] = !r.NeedsKeys()
 		if r.State == reservation.ScopeClosed {
 			v.closed = append(v.closed, r.Scope)
 			s.closed[r.Scope] = true

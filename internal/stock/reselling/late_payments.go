@@ -63,20 +63,20 @@ func (s *sweep) paidUnwatched(ctx context.Context, versions []*version, cancelle
 	return slices.DeleteFunc(returned, func(ref reservation.Ref) bool { return cancelled[ref.Scope.VersionID()][ref] > 0 }), err
 }
 
-// withoutAbandoned drops the orders of closed buckets that Redis has lost. None of those has a hash, or can get one.
+// withoutAbandoned drops the orders of closed or drained buckets that Redis has lost. None of those has a hash, or can get one.
 func (s *sweep) withoutAbandoned(ctx context.Context, refs []reservation.Ref) []reservation.Ref {
 	lost := map[reservation.Scope]bool{}
 	for _, ref := range refs {
-		if s.closed[ref.Scope] {
+		if s.needsNoKeys[ref.Scope] {
 			lost[ref.Scope] = false
 		}
 	}
 	if len(lost) == 0 {
 		return refs
 	}
-	closed := slices.Collect(maps.Keys(lost))
-	for i, stock := range s.redis.Snapshots(ctx, closed) {
-		lost[closed[i]] = stock.Err == nil && !stock.Configured()
+	scopes := slices.Collect(maps.Keys(lost))
+	for i, stock := range s.redis.Snapshots(ctx, scopes) {
+		lost[scopes[i]] = stock.Err == nil && !stock.Configured()
 	}
 	return slices.DeleteFunc(refs, func(ref reservation.Ref) bool { return lost[ref.Scope] })
 }

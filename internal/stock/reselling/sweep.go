@@ -39,9 +39,10 @@ type sweep struct {
 	shared         bool                           // it watches several SKUs
 	slow, timeouts map[reservation.Selection]bool // by SKU
 
-	awaited []reservation.VersionID // with orders that wait for a unit
-	closed  map[reservation.Scope]bool
-	out     Outcome
+	awaited     []reservation.VersionID // with orders that wait for a unit
+	closed      map[reservation.Scope]bool
+	needsNoKeys map[reservation.Scope]bool // closed, or drained
+	out         Outcome
 }
 
 // begin reads the server's time. A whole sweep also starts the evaluation of its tasks.
@@ -62,6 +63,7 @@ func (s *sweep) run(ctx context.Context) {
 	s.stillGaps = map[reservation.VersionID]ledger.Gaps{}
 	s.stillSuspect = map[reservation.VersionID]time.Time{}
 	s.closed = map[reservation.Scope]bool{}
+	s.needsNoKeys = map[reservation.Scope]bool{}
 	s.slow = map[reservation.Selection]bool{}
 	s.timeouts = map[reservation.Selection]bool{}
 

@@ -1566,6 +1566,9 @@ returns_wait:
 leftovers_unread:
   en: Earlier rounds could not be checked for unsold units. Reload the page to try again.
   zh: 未能检查之前的轮次是否留有未售库存，请刷新页面重试。
+drained_note:
+  en: Redis no longer has this bucket. Its sale has ended and its report is stored, so it needs a rebuild only to be extended or rolled.
+  zh: Redis 中已没有此库存桶。秒杀已结束，报告也已保存，只有要延长或切换版本时才需要重建。
 retired_note:
   en: Redis no longer has this bucket. The roll had already moved its unsold units on, so it needs no repair.
   zh: Redis 中已没有此库存桶。未售出的库存在切换版本时已转走，因此无需修复。
@@ -1657,8 +1660,17 @@ search_matched:
   en: Matched as
   zh: 匹配类型
 search_no_user:
-  en: No user with this id has a reservation or an order.
-  zh: 以此为用户 ID 查不到任何预占或订单。
+  en: No user with this id was found.
+  zh: 没有找到使用此 ID 的用户。
+search_kind:
+  en: Kind of id
+  zh: 编号类型
+search_any:
+  en: Any id
+  zh: 任意编号
+search_user_only:
+  en: User id only
+  zh: 仅用户 ID
 search_note:
   en: Find a reservation, order, request, message, user, activity, SKU, task, report or transfer by its full id.
   zh: 输入完整编号，可查找预占、订单、请求、消息、用户、活动、SKU、任务、报告或调拨。

@@ -797,9 +797,9 @@ next.asks:
 next.waits:
   en: waits and checks again
   zh: 暂不处理，稍后再检查
-next.row:
-  en: '{why} (row {row} of the decision table)'
-  zh: '{why}（决策表第 `{row}` 行）'
+next.sale_over:
+  en: its sale is over, and Redis no longer has it
+  zh: 所属秒杀已结束，Redis 中已没有它的数据
 next.consumed:
   en: the consumer took the message but has created no order yet
   zh: 消费者已取走消息，但尚未建单
@@ -810,11 +810,11 @@ next.unindexed:
   en: never, since it is not in any index; `reconciler reconcile --deep --repair` reindexes it
   zh: 不在任何索引中，不会被处理；可用 `reconciler reconcile --deep --repair` 补回
 next.soon:
-  en: in the next pass of `{job}`, within {every}
-  zh: '`{job}` 作业的下一轮，{every} 之内'
+  en: within {time}
+  zh: '{time}之内'
 next.later:
-  en: when it is due, in {due}; `{job}` runs every {every}
-  zh: '{due}后到期；`{job}` 作业每 {every} 运行一次'
+  en: when it is due, in {due}
+  zh: '{due}后到期时'
 next.seconds:
   en: '{n} seconds'
   one: a second
@@ -1044,6 +1044,10 @@ status.return_halts:
   en: 'HALTED: {n} tasks are blocking the resale of cancelled orders'
   one: 'HALTED: 1 task is blocking the resale of cancelled orders'
   zh: 已熔断：{n} 个任务阻止了已取消订单的库存退回
+status.drained:
+  en: '{n} buckets of ended sales were not checked, because Redis no longer has them. They need a rebuild only to sell again.'
+  one: 1 bucket of an ended sale was not checked, because Redis no longer has it. It needs a rebuild only to sell again.
+  zh: 已结束秒杀的 {n} 个库存桶未检查，因为 Redis 中已没有它们。只有要重新售卖时才需要重建。
 status.idle:
   en: '{n} buckets have no undecided reservations (`--all` lists them)'
   one: 1 bucket has no undecided reservations (`--all` lists it)
@@ -2037,9 +2041,24 @@ story.returned:
 story.order_time:
   en: The reservation in Redis shows the order's time, as it does after a late payment or a loss of data.
   zh: Redis 中的预占显示的是订单的时间，延迟支付或数据丢失后恢复的预占即是如此。
+story.paid:
+  en: The order is paid.
+  zh: 订单已支付。
+story.cancelled_and_returned:
+  en: The order was cancelled, and its unit went back on sale {at}.
+  zh: 订单之后被取消，其库存{at}退回重新售卖。
+story.found_cancelled:
+  en: The daemon found the order cancelled {at}.
+  zh: 守护进程{at}发现订单已取消。
 story.paid_late:
-  en: It was cancelled, and paid late after its unit had gone back on sale.
-  zh: 该订单曾被取消，在其库存退回重新售卖之后才延迟支付。
+  en: The order was then paid late, and is active again.
+  zh: 随后订单延迟支付，重新生效。
+story.paid_late_at:
+  en: The order was then paid late, and is active again. The daemon saw the payment {at}.
+  zh: 随后订单延迟支付，重新生效。守护进程{at}发现这笔支付。
+story.revived:
+  en: The order has since become active again, but is not paid.
+  zh: 随后订单重新生效，但尚未支付。
 story.refused:
   en: 'The shop refused the order {at}: {reason}.'
   zh: 商城{at}拒单：{reason}。
@@ -2288,6 +2307,10 @@ report.presumed_archived:
   en: 'Not examined: {n} reserved units of closed buckets have no order. That is normal if you have archived their orders. `reconciler reconcile --deep` tells whether any is lost.'
   one: 'Not examined: 1 reserved unit of a closed bucket has no order. That is normal if you have archived its order. `reconciler reconcile --deep` tells whether it is lost.'
   zh: 未核查：已关闭的库存桶中有 {n} 件已预占的库存没有订单。如果订单已归档，这是正常的。`reconciler reconcile --deep` 可以查明是否有订单丢失。
+report.not_checked_in_redis:
+  en: 'Not checked in Redis, which has lost them: {n} buckets of sales that had ended and drained ({scopes}). They need a rebuild only to sell again.'
+  one: 'Not checked in Redis, which has lost it: {scopes}. Its sale had ended and drained, so it needs a rebuild only to sell again.'
+  zh: 未在 Redis 中检查（数据已丢失）：已结束并排空的秒杀的 {n} 个库存桶（{scopes}）。只有要重新售卖时才需要重建。
 report.resting:
   en: >-
     {n} buckets of ended sales are unchanged and were consistent within the last hour. `reconciler reconcile` compares them

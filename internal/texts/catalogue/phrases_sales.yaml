@@ -37,6 +37,9 @@ rebuild.done:
 rebuild.numbers:
   en: of the {units} units in the version's rebuilt buckets, {sold} are sold and {left} available
   zh: 该版本重建的库存桶共 {units} 件，已售 {sold} 件，可售 {left} 件
+rebuild.drained:
+  en: stays ended; the rebuild lets you extend or roll it
+  zh: 保持已结束；重建后可以延长或切换版本
 rebuild.open:
   en: open
   zh: 开放
@@ -549,6 +552,9 @@ left_out.closed:
 left_out.closed_buckets:
   en: This applies only to its permanently closed buckets.
   zh: 仅跳过其已永久关闭的库存桶。
+left_out.drained:
+  en: It has ended, and Redis has lost it since. To sell it again, first rebuild it with `{command}`.
+  zh: 已结束，且之后 Redis 丢失了它的数据。如需重新售卖，请先用 `{command}` 重建。
 left_out.ended:
   en: It has ended. To sell it again, name this SKU.
   zh: 已结束。如需重新售卖，请单独指定该 SKU。

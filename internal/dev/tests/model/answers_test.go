@@ -6,6 +6,7 @@ import "testing"
 
 // One click, by an app that retries and polls through any gateway. The sale rolls from version 0 to 1, replies get
 // lost, and Redis may lose either version. Only the version on sale is rebuilt, and not once it is closed.
+// A version can end, drain and be extended.
 func TestAnswers(t *testing.T) {
 	t.Parallel()
 	type m = answerRules
@@ -20,13 +21,15 @@ func TestAnswers(t *testing.T) {
 		"a rebuild pauses its bucket":         {breaks: falseRefusal, model: m{rebuildPauses: true}},
 		"a closed bucket need not drain":      {breaks: falseRefusal, model: m{closedIsOver: true}},
 		"a drained bucket hides its orders":   {breaks: falseRefusal, model: m{noOrderAtDeadEnd: true}},
+		"an ended sale drains unseen":         {breaks: falseRefusal, model: m{drainsUnseen: true}},
+		"an extended sale stays drained":      {breaks: falseRefusal, model: m{staysDrained: true}},
 		"a drained bucket stays busy":         {breaks: "never gets a final answer", model: m{neverOver: true}},
 	})
 }
 
 type answerRules struct {
 	noSearch, noOrderSearch, noReread, missingIsNotFound, firstOutcome, rebuildPauses bool // planted faults
-	closedIsOver, noOrderAtDeadEnd, neverOver                                         bool
+	closedIsOver, noOrderAtDeadEnd, neverOver, drainsUnseen, staysDrained             bool
 }
 
 // reply is what the app hears.
@@ -45,6 +48,7 @@ type clickInVersion struct {
 	lost, rebuilding bool
 	message, ordered bool
 	closed, drained  bool // in the registry
+	ended            bool
 }
 
 type click struct {
@@ -74,7 +78,7 @@ func (m answerRules) buy(c *click, version int8) reply {
 	case v.lost && (!v.rebuilding || !m.rebuildPauses):
 		return m.deadEnd(c, version)
 	case v.stored != noAnswer:
-	case v.lost, v.closed, version != c.onSale:
+	case v.lost, v.closed, v.ended, version != c.onSale:
 		v.stored = refused
 	default:
 		v.stored, v.message = accepted, true
@@ -141,9 +145,25 @@ func (v *clickInVersion) rebuild() {
 	case !v.rebuilding:
 		v.rebuilding = true
 	case v.ordered:
-		*v = clickInVersion{stored: accepted, ordered: true}
+		*v = clickInVersion{stored: accepted, ordered: true, ended: v.ended, drained: v.drained}
 	default:
 		v.lost, v.rebuilding = false, false
+	}
+}
+
+// storeReport drains an ended version if Redis has it, and shows nothing undecided.
+func (m answerRules) storeReport(v *clickInVersion) {
+	undecided := v.stored == accepted && !v.ordered
+	if v.ended && !undecided && (!v.lost || m.drainsUnseen) {
+		v.drained = true
+	}
+}
+
+// extend is refused for a lost version, which needs a rebuild first.
+func (m answerRules) extend(v *clickInVersion) {
+	if !v.lost && !v.closed {
+		v.ended = false
+		v.drained = v.drained && m.staysDrained
 	}
 }
 
@@ -167,6 +187,9 @@ func (m answerRules) next(s *steps[click]) {
 	}
 	s.try("rebuild", "", func(c *click) { c.in[c.onSale].rebuild() })
 	s.try("close", "", func(c *click) { c.in[c.onSale].closed = true })
+	s.try("end", "", func(c *click) { c.in[c.onSale].ended = true })
+	s.try("store the report", "", func(c *click) { m.storeReport(&c.in[c.onSale]) })
+	s.try("extend", "", func(c *click) { m.extend(&c.in[c.onSale]) })
 	if !s.from.in[0].lost {
 		s.try("roll", "", func(c *click) { c.onSale = 1 })
 	}
@@ -182,7 +205,9 @@ func (m answerRules) violation(c click) string {
 	untilRest(&c, func() {
 		c.in[0].consume()
 		c.in[1].consume()
-		c.in[c.onSale].rebuild()
+		if v := &c.in[c.onSale]; !v.drained {
+			v.rebuild()
+		}
 		if c.heard <= heardQueued {
 			m.ask(&c, c.onSale)
 		}

@@ -13,7 +13,7 @@ public interface Registry {
      * A registered version of a SKU.
      *
      * @param expired whether its retention has passed
-     * @param drainedBuckets those that are closed, and whose messages have all been consumed
+     * @param drainedBuckets those that are closed or have ended, and can get no further order
      */
     record Version(long number, long buckets, boolean expired, Set<Long> drainedBuckets) { }
 
