@@ -58,11 +58,11 @@ func (s *shop) loseQuietly(scopes ...reservation.Scope) {
 
 func (s *shop) refuse(b reservation.Scope) saletest.Purchase {
 	p := s.buyer(b)
-	p.Reserve(s.t, s.scripts, time.Hour, reservation.StatusEnqueued)
+	p.Reserve(s.t, s.scripts, time.Hour, reservation.StatusEnqueued, reservation.StatusRejected)
 	s.exec(`SELECT seckill.reject_reservation($1, 'risk_control', $2)`, p.ID, b.Tag())
 
 	stacktest.Await(s.t, "the release", func() bool {
-		s.work(daemon.JobEarlyRecovery, daemon.JobCompensator)
+		s.work(daemon.JobCompensator)
 		return saletest.Hash(s.t, s.redis, b, p.ID)["status"] == string(reservation.StatusReleased)
 	})
 

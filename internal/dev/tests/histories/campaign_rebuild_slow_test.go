@@ -40,6 +40,9 @@ func (c *campaign) loseBuckets(s step) {
 	}
 	s = s.with("killed", "").with("interrupted", "")
 	c.command(s, c.rebuilding(s))
+	if c.ended(activityID) { // the first command leaves drained SKUs out if it finds others, and this operator may reopen them
+		c.command(s, c.rebuilding(s))
+	}
 	c.judgeOffers(s)
 	c.judgeStates()
 	c.pass(time.Minute) // a reconciliation that has seen the loss may still be running
