@@ -156,6 +156,7 @@ func impactOf(waits []status.EndedWait) status.Impact {
 	impact := status.Impact{Buyers: len(waits)}
 	for _, w := range waits {
 		impact.LongestWait = max(impact.LongestWait, w.Until.Sub(w.From))
+		impact.Truncated = impact.Truncated || w.Truncated
 	}
 
 	return impact

@@ -55,3 +55,17 @@ func TestWhichWaitsAnIncidentCountsInTheEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestACountSaysWhenItHasStoppedAtItsLimit(t *testing.T) {
+	t.Parallel()
+
+	start := time.Unix(1e9, 0)
+	over := episode{StartedAt: start, SeenAt: start.Add(time.Minute), worst: presence{title: texts.Verbatim("why")}}
+
+	for _, truncated := range []bool{false, true} {
+		title := over.withWaits([]status.EndedWait{{From: start, Until: over.SeenAt, Truncated: truncated}}).Title
+		if strings.HasPrefix(title.EN, "At least") != truncated || strings.Contains(title.ZH, "100,000") != truncated {
+			t.Errorf("truncated: %t: %+v", truncated, title)
+		}
+	}
+}

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxEndedWaits bounds the claims, and so the hashes, that one count reads.
+	// maxEndedWaits bounds the claims, and so the hashes, that one count reads. The phrase wait.at_least names it.
 	maxEndedWaits    = 100_000
 	endedWaitsAtOnce = 1000
 )
@@ -20,6 +20,7 @@ const (
 type EndedWait struct {
 	ActivityID  string
 	From, Until time.Time
+	Truncated   bool // its list has stopped at the limit, and lacks the waits that ended later
 }
 
 // ReadEndedWaits returns the waits that have ended since a time. It lacks those whose reservation Redis has lost.
@@ -28,6 +29,8 @@ func ReadEndedWaits(ctx context.Context, postgres *pgstore.Store, redis *redisst
 	if err != nil {
 		return nil, err
 	}
+
+	truncated := len(answers) == maxEndedWaits
 
 	for batch := range slices.Chunk(answers, endedWaitsAtOnce) {
 		refs := make([]reservation.Ref, len(batch))
@@ -45,7 +48,7 @@ func ReadEndedWaits(ctx context.Context, postgres *pgstore.Store, redis *redisst
 
 			for _, m := range page.Members {
 				if reservedMS := m.Reservation.ReservedAtMS; reservedMS > 0 {
-					waits = append(waits, EndedWait{m.Scope.ActivityID, time.UnixMilli(reservedMS), answeredAt[m.ID]})
+					waits = append(waits, EndedWait{m.Scope.ActivityID, time.UnixMilli(reservedMS), answeredAt[m.ID], truncated})
 				}
 			}
 		}

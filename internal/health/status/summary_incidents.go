@@ -29,6 +29,7 @@ type Impact struct {
 	Buyers      int // who wait
 	LongestWait time.Duration
 	MayBeOver   bool // some of those buyers may have been rejected
+	Truncated   bool // the count has stopped at its limit, so more buyers may have waited
 	Queued      bool // some wait for their consumer group, and so does everybody who comes after them
 }
 
@@ -45,6 +46,7 @@ func (i Impact) Worst(other Impact) Impact {
 	return Impact{
 		Lasted: max(i.Lasted, other.Lasted), Buyers: max(i.Buyers, other.Buyers),
 		LongestWait: max(i.LongestWait, other.LongestWait), MayBeOver: i.MayBeOver || other.MayBeOver, Queued: i.Queued || other.Queued,
+		Truncated: i.Truncated || other.Truncated,
 	}
 }
 
@@ -54,7 +56,12 @@ func (i Impact) Describe(title texts.Text) texts.Text {
 		return title
 	}
 
-	return texts.Say("labelled", "label", waited(i.Buyers, i.LongestWait, !i.MayBeOver), "text", title)
+	buyers := waited(i.Buyers, i.LongestWait, !i.MayBeOver)
+	if i.Truncated {
+		buyers = texts.Say("wait.at_least", "waited", buyers)
+	}
+
+	return texts.Say("labelled", "label", buyers, "text", title)
 }
 
 // impacts are by activity. The key "" holds those on no single activity.

@@ -196,6 +196,9 @@ wait.buyers:
   en: '{n} buyers have waited up to {time} for their order'
   one: 1 buyer has waited {time} for an order
   zh: '{n} 位用户在等待出单，最长已等 {time}'
+wait.at_least:
+  en: At least {waited} (the count stopped after 100,000 answers)
+  zh: 至少 {waited}（统计到 100,000 条结果为止）
 wait.no_answer:
   en: '{n} buyers have had no answer for up to {time}'
   one: 1 buyer has had no answer for {time}
