@@ -48,12 +48,14 @@ func (f *facts) unseenBuyers(s sales) (all []symptom) {
 	return all
 }
 
-// hidesBuyers is true for a bucket that is unreadable, lost or being rebuilt.
+// hidesBuyers is true for a bucket that is unreadable, lost or being rebuilt. A drained one has no waiting buyer.
 func (f *facts) hidesBuyers(bucket int) bool {
 	registered := f.Scopes[bucket]
 	live := f.Snapshots[bucket]
 
-	return live.Err != nil || registered.Rebuilding || (!live.Configured() && !registered.ConfirmedAt.IsZero())
+	lost := !live.Configured() && !registered.ConfirmedAt.IsZero() && !registered.EndedAndDrained()
+
+	return live.Err != nil || registered.Rebuilding || lost
 }
 
 // unconsumedBacklog has the kind of queued buyers, so that it continues the incident that they had before the outage.
