@@ -18,7 +18,7 @@ func TestTheTaskOfARefusingFunctionShowsTheShopsReason(t *testing.T) {
 
 	v := s.browser(readToken)
 	page := v.page("/tasks/900")
-	reads(t, page, "Cause coupon_service_down", "must buy again", "!rejected_by_claim", "!Last error")
+	reads(t, page, "must buy again", "Cause coupon_service_down", "!rejected_by_claim", "!Last error")
 	reads(t, v.page("/tasks"), "coupon_service_down", "!rejected_by_claim")
 
 	linksReport := func(a *html.Node) bool { return attribute(a, "href") == "/account?activity="+s.spec.ActivityID }
