@@ -262,7 +262,7 @@ func (p Rescheduled) objection(purchases int64, instead alternatives) (field str
 	case !after.EndsAt.After(after.StartsAt):
 		return "ends", endNotAfterStart(after.StartsAt, after.EndsAt)
 	case tooLong && !p.imported && time.Until(before.StartsAt) > replaceMargin:
-		return "ends", texts.Sentences(limit, texts.Say("times.way_replace", "activity", before.ActivityID, "version", before.Version))
+		return "ends", texts.Sentences(limit, texts.Say("times.way_replace", "activity", before.ActivityID, "number", before.Version))
 	case tooLong:
 		return "ends", texts.Sentences(limit, texts.Say("times.way_roll", "roll", instead.roll))
 	case after.StartsAt.After(before.StartsAt) && purchases > 0: // the start helps to tell the version of an order
@@ -309,7 +309,7 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 		return plans, err
 	}
 	if err := m.writeTimes(ctx, plans, moves); err != nil {
-		return plans, failedHalfway(texts.Say("unfinished.times", "activity", ids[0].ActivityID, "version", ids[0].Version), err)
+		return plans, failedHalfway(texts.Say("unfinished.times", "activity", ids[0].ActivityID, "number", ids[0].Version), err)
 	}
 	last := slices.MaxFunc(plans, func(a, b Rescheduled) int { return a.After.EndsAt.Compare(b.After.EndsAt) })
 	if err := m.outliveEnd(ctx, last.After); err != nil {

@@ -63,7 +63,7 @@ func TestADeliveryGoesOnSaleOnce(t *testing.T) {
 			}
 
 			for _, tooMany := range []int64{c.fits + 1, 50} {
-				if err := s.adjust(s.scope, tooMany); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("--add %d fits", c.fits)) {
+				if err := s.adjust(s.scope, tooMany); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("you can add at most %d:", c.fits)) {
 					t.Fatalf("adding %d units: %v", tooMany, err)
 				}
 			}

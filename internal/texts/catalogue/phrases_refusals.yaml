@@ -63,8 +63,8 @@ unfinished.resume:
   en: 'the sale is resumed, but the version that an interrupted replacement has begun is still open: close it, after finding it with `reconciler sale list --activity {activity}`'
   zh: '秒杀已恢复，但被中断的替换所创建的版本仍未关闭。请找到并关闭该版本：`reconciler sale list --activity {activity}`'
 unfinished.times:
-  en: 'the new times are registered, but buyers may still see the old ones: run the command again without any time, as `reconciler sale reschedule --activity {activity} --version {version}`'
-  zh: '新的时间已登记，但用户看到的可能仍是旧时间。请重新写入时间：`reconciler sale reschedule --activity {activity} --version {version}`'
+  en: 'the new times are registered, but buyers may still see the old ones: run the command again without any time, as `reconciler sale reschedule --activity {activity} --version {number}`'
+  zh: '新的时间已登记，但用户看到的可能仍是旧时间。请重新写入时间：`reconciler sale reschedule --activity {activity} --version {number}`'
 warning.unconfirmed:
   en: 'the change is applied, but a Redis failover now may lose it: {error}'
   zh: '更改已生效，但如果 Redis 此时发生主从切换，更改可能丢失：`{error}`'
@@ -157,8 +157,8 @@ times.too_late:
   en: 'the end can move to {latest} at most, because the sale''s keys expire at {expiry}, and its last reservations need a day to be settled. Choose an earlier end.'
   zh: '结束时间最晚只能推迟到 {latest}，因为秒杀数据将于 {expiry} 过期，而最后的预占需要一天来处理。请填写更早的结束时间。'
 times.way_replace:
-  en: 'Until the campaign starts, you can give it other times with its list: `reconciler sale replace --activity {activity} --version {version} --file FILE --starts START --ends END`'
-  zh: '活动开始前，也可以连同清单一起更换时间：`reconciler sale replace --activity {activity} --version {version} --file FILE --starts START --ends END`'
+  en: 'Until the campaign starts, you can give it other times with its list: `reconciler sale replace --activity {activity} --version {number} --file FILE --starts START --ends END`'
+  zh: '活动开始前，也可以连同清单一起更换时间：`reconciler sale replace --activity {activity} --version {number} --file FILE --starts START --ends END`'
 times.way_roll:
   en: 'For these times, roll to a new version: `{roll}`'
   zh: '如需使用所填的时间，请切换到新版本：`{roll}`'
