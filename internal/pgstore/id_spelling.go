@@ -33,25 +33,25 @@ var narrowTypes = map[uint32]struct {
 	pgtype.NumericOID: {name: "numeric"}, pgtype.UUIDOID: {name: "uuid"},
 }
 
-// Misspellings finds them by the types of the stock view's columns. It finds none without that view.
+// Misspellings finds them by the types of the stock view's columns. Without that view, it goes by the order table's.
 func (s *Store) Misspellings(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]Misspelling, error) {
-	const action = "compare the ids with those of seckill.stock_evidence"
+	const action = "compare the ids with those of the shop's tables"
 
 	if len(versions) == 0 {
 		return nil, nil
 	}
 
-	view, err := describeStockView(ctx, s.pool)
-	if err != nil || !view.exists {
+	columns, err := s.idColumns(ctx)
+	if err != nil {
 		return nil, failed(action, err)
 	}
 
 	found := map[reservation.VersionID]Misspelling{}
-	for _, column := range []idColumn{view.sku, view.activity} {
+	for _, column := range columns {
 		ids := make([]string, len(versions))
 		for i, v := range versions {
 			ids[i] = v.SKUID
-			if column == view.activity {
+			if column.name == "activity_id" {
 				ids[i] = v.ActivityID
 			}
 		}
@@ -69,6 +69,24 @@ func (s *Store) Misspellings(ctx context.Context, versions []reservation.Version
 	}
 
 	return found, nil
+}
+
+// idColumns returns the columns that hold the shop's SKU and activity ids. Of several order tables, it returns those
+// whose type is the same in all.
+func (s *Store) idColumns(ctx context.Context) ([]idColumn, error) {
+	view, err := describeStockView(ctx, s.pool)
+	if err != nil || view.exists {
+		return []idColumn{view.sku, view.activity}, err
+	}
+
+	return query(ctx, s.pool, func(row pgx.CollectableRow) (c idColumn, err error) {
+		err = row.Scan(&c.name, &c.typ)
+		return c, err
+	}, `SELECT c.key, min(a.atttypid) FROM seckill.order_table AS t CROSS JOIN jsonb_each_text(t.columns) AS c
+		JOIN pg_attribute AS a ON a.attrelid = t.relation AND a.attname = c.value
+		WHERE c.key IN ('sku_id', 'activity_id')
+		GROUP BY c.key HAVING count(DISTINCT a.atttypid) = 1 AND count(*) = (SELECT count(*) FROM seckill.order_table)
+		ORDER BY c.key DESC`)
 }
 
 // speller returns a function that writes one of the ids as the column does, or returns "" if the column cannot hold it.

@@ -203,3 +203,23 @@ func TestAnIDThatTheShopsColumnCannotHoldIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestWithoutAStockViewTheOrderTableDecidesWhichIDsFit(t *testing.T) {
+	t.Parallel()
+
+	b := newBench(t)
+	saletest.Exec(t, b.owner, `DROP VIEW seckill.stock_evidence;
+		CREATE TABLE public.orders (id bigint, reservation text, product bigint);
+		UPDATE seckill.order_table SET relation = 'public.orders', columns = '{"sku_id": "product"}'`)
+
+	for id, refusal := range map[string]string{"NaN": "cannot hold NaN.", "0017": "writes 0017 as 17.", "17": ""} {
+		request := asking(b.list(1, id+":10", "+48h", "+50h"))
+		request.DryRun = true
+
+		if _, err := b.Create(t.Context(), request); refusal == "" {
+			b.succeeds(err)
+		} else {
+			b.wantRefused(err, refusal)
+		}
+	}
+}

@@ -361,14 +361,14 @@ create.times_unverified:
   en: 'SKU {skus} of activity {activity} exists and keeps its times. It has no record of the times that were typed for it, so check that they are the ones you mean.'
   zh: '活动 {activity} 的 SKU {skus} 已存在，其时间保持不变。系统没有记录创建时填写的时间，请核对现有时间是否符合预期。'
 create.unstorable:
-  en: 'Nothing was created, because no order could succeed: the column `{column}` of your stock table has the type `{type}`, which cannot hold {ids}. Correct the ids.'
-  zh: '未创建任何内容，因为订单不可能成功：库存表的 `{column}` 列是 `{type}` 类型，无法存放 {ids}。请更正编号。'
+  en: 'Nothing was created, because no order could succeed: your shop stores `{column}` as `{type}`, which cannot hold {ids}. Correct the ids.'
+  zh: '未创建任何内容，因为订单不可能成功：商城的 `{column}` 列是 `{type}` 类型，无法存放 {ids}。请更正编号。'
 create.misspelled:
-  en: 'Your stock table writes {typed} as {row}.'
-  zh: '库存表把 {typed} 记为 {row}。'
+  en: 'Your table writes {typed} as {row}.'
+  zh: '商城的表把 {typed} 记为 {row}。'
 create.misspelled_way:
   en: 'Nothing was created, because orders under another spelling would never be counted. Write the ids as your table does.'
-  zh: '未创建任何内容，因为写法不同的订单永远不会被统计。请按库存表的写法填写编号。'
+  zh: '未创建任何内容，因为写法不同的订单永远不会被统计。请按表中的写法填写编号。'
 create.already:
   en: 'Nothing was changed: the sale already exists as described.'
   zh: '未作任何修改：该秒杀已按此内容存在。'
