@@ -189,7 +189,8 @@ func (c command) saleButton(verb string) button {
 
 // supplyButton passes on an advised number with its reason, by which reports tell those units from a delivery.
 func (c command) supplyButton(page string) button {
-	name, action := "supply", "add"
+	name := "supply"
+	action := "add"
 	if c.flags.Has("withdraw") {
 		name = "withdraw"
 		action = "withdraw"

@@ -136,7 +136,10 @@ func columnLabel(c skulist.Column) string {
 
 // ListRows is the height of the field for the list: all its lines and a new one, as far as they fit on a screen.
 func (d *creation) ListRows() int {
-	const minRows, maxRows = 3, 25
+	const (
+		minRows = 3
+		maxRows = 25
+	)
 
 	rows := max(strings.Count(strings.TrimSpace(d.Typed("sku")), "\n")+2, minRows)
 

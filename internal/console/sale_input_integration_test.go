@@ -25,7 +25,7 @@ import (
 func unfolded(page string) string {
 	var words []string
 	for n := range elements(page, "main")[0].Descendants() {
-		inAlert, folded := false, false
+		var inAlert, folded bool
 		for parent := range n.Ancestors() {
 			inAlert = inAlert || attribute(parent, "role") == "alert"
 			folded = folded || parent.Data == "details"
@@ -45,7 +45,9 @@ func TestTheDecidingFactIsInThePagesLanguage(t *testing.T) {
 	s := newShop(t, asOperator(t))
 	s.reserveFor("buyer", time.Hour)
 	others := s.sellToo("1", "2", "3")
-	closed, ended, held := versionPath(others[0]), versionPath(others[1]), versionPath(others[2])
+	closed := versionPath(others[0])
+	ended := versionPath(others[1])
+	held := versionPath(others[2])
 
 	api := s.program(changeToken)
 	api.answers(closed+"/close", fields{"reason": "x"}, http.StatusOK)
@@ -161,7 +163,8 @@ func TestAnIDWithADotNeedsCurrentGateways(t *testing.T) {
 	// Other tests' gateways report to the shared Redis under the default prefix.
 	prefix := "dots-" + strings.ToLower(rand.Text()) + ":"
 	s := newShop(t, asOperator(t), func(c *config.Config) { c.Redis.KeyPrefix = prefix })
-	v, page := s.browser(changeToken), newSale(s, "SW10002.1", "7").with("starts", "+1h").page()
+	v := s.browser(changeToken)
+	page := newSale(s, "SW10002.1", "7").with("starts", "+1h").page()
 
 	report := func(name string, dots bool) {
 		err := redisstore.NewReportWriter(reservation.Keyspace(prefix)).Write(t.Context(), s.redis, gatewayreport.Report{Name: name, DottedIDs: dots})

@@ -8,7 +8,10 @@ import (
 
 // timeAhead says how far away a start is. Operators plan by it, so from two hours on it has a second unit, as in "2 h 58 min".
 func timeAhead(d time.Duration) texts.Text {
-	const minutesPerHour, hoursPerDay = 60, 24
+	const (
+		minutesPerHour = 60
+		hoursPerDay    = 24
+	)
 
 	minutes := int(d.Round(time.Minute).Minutes())
 	hours := int(d.Round(time.Hour).Hours())
