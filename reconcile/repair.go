@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/seckill/reconciler/internal/rules/taskkind"
@@ -256,8 +257,13 @@ func inTurns(groups [][]*Finding) (findings []*Finding) {
 }
 
 func (f *Finding) skip(why string) {
-	f.Repair.State, f.Repair.Detail = RepairStateNone, "skipped: "+why
+	f.Repair.State, f.Repair.Detail = RepairStateNone, skippedPrefix+why
 }
+
+const skippedPrefix = "skipped: "
+
+// RepairSkipped reports whether a repair was asked for and left out. Its detail says why.
+func (f *Finding) RepairSkipped() bool { return strings.HasPrefix(f.Repair.Detail, skippedPrefix) }
 
 func (f *Finding) failed(why string) {
 	f.Repair.State, f.Repair.Detail = RepairStateFailed, oneLine(why)

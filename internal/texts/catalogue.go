@@ -40,7 +40,7 @@ type phrase struct {
 func (p phrase) text() Text { return Text{p.EN, p.ZH} }
 
 // phraseFiles hold the texts of [Say].
-var phraseFiles = []string{"phrases", "phrases_approvals", "phrases_refusals", "phrases_sales"}
+var phraseFiles = []string{"phrases", "phrases_approvals", "phrases_refusals", "phrases_runs", "phrases_sales"}
 
 // load reads the files as one document, so that an id in two of them is an error.
 func load[T any](names ...string) func() map[string]T {

@@ -319,9 +319,11 @@ func (t tally) findingsText() string {
 	return text.In(t.language)
 }
 
-// facts are the run, its time and its counts. Warnings about settings are counted apart from what concerns the sales.
+// facts are the run, its time and its counts. Normal findings and warnings about settings are counted apart.
 func (t tally) facts(r *reconcile.Report) [][2]string {
-	findings := t
+	notable, normal := withoutNormal(r)
+	findings := t.of(notable)
+
 	_, settings := t.split()
 	for _, c := range settings {
 		findings.open -= c.Open
@@ -332,6 +334,10 @@ func (t tally) facts(r *reconcile.Report) [][2]string {
 		{t.word("report.scopes_title"), t.scopesText()},
 		{t.word("report.findings_title"), findings.findingsText()},
 		{t.word("report.incomplete"), strconv.Itoa(t.incomplete)},
+	}
+
+	if text := normal.text(); !text.IsZero() {
+		facts = append(facts, [2]string{t.word("report.normal_title"), t.say(text)})
 	}
 	if n := r.Overdue(); n > 0 {
 		facts = append(facts, [2]string{t.word("report.overdue"), strconv.Itoa(n)})
@@ -359,7 +365,10 @@ func (t tally) scopesText() string {
 	return t.say(cmp.Or(texts.Clauses(parts...), texts.Say("report.none")))
 }
 
-func nextSteps(r *reconcile.Report, t tally) []string {
+func nextSteps(whole *reconcile.Report, t tally) []string {
+	r, _ := withoutNormal(whole)
+	t = t.of(r)
+
 	var steps []string
 	for _, step := range FirstSteps(r) {
 		steps = append(steps, t.say(step))

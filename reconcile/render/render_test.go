@@ -325,7 +325,13 @@ var readers = map[string]func(t rapid.TB, written string, r *reconcile.Report) s
 		for _, n := range s.open {
 			total += n
 		}
-		if m[2] != strconv.Itoa(len(r.Scopes)) || m[3] != strconv.Itoa(total) {
+		listed, _ := strconv.Atoi(m[3])
+		normalLine := regexp.MustCompile(`(?m)^Normal: .*`).FindString(written)
+		for _, n := range regexp.MustCompile(`(\d+) (?:cancelled order|orders? ha|difference)`).FindAllStringSubmatch(normalLine, -1) {
+			normal, _ := strconv.Atoi(n[1])
+			listed += normal
+		}
+		if m[2] != strconv.Itoa(len(r.Scopes)) || listed != total {
 			t.Fatalf("the table says %v; there are %d scopes and %d findings", m, len(r.Scopes), total)
 		}
 		s.verdict = reconcile.Verdict(m[1])

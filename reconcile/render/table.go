@@ -18,11 +18,16 @@ import (
 // tableRows bounds each list that is printed on a terminal.
 const tableRows = 50
 
-func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
+// writeTable shows what needs somebody and what was not checked, and counts the rest in one line.
+func writeTable(w io.Writer, whole *reconcile.Report, t tally) error {
+	r, normal := withoutNormal(whole)
+	t = t.of(r)
+	notable := notableScopes(r)
+
 	sheet := &tabular.Sheet{Language: t.language, Width: t.width}
 	switch {
 	case len(r.Scopes) > 0:
-		addScopes(sheet, r)
+		addScopes(sheet, r, notable)
 		addUnknownStatus(sheet, r)
 	case r.Verdict != reconcile.VerdictConsistent:
 		sheet.Line(texts.Say("report.unread"))
@@ -34,9 +39,7 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	}
 	addList(sheet, table.Row{"SEVERITY", "CHECK", "SUBJECT", "ROUNDS", "FINDING", "REPAIR"}, settingsLast(r.Findings), findingRow)
 	addIncomplete(sheet, r)
-	addList(sheet, table.Row{"NOT CHECKED", "WHY"}, slices.Sorted(maps.Keys(r.NotMade)), func(check string) table.Row {
-		return table.Row{check, texts.Label(r.NotMade[check])}
-	})
+	addNotMade(sheet, r)
 	for _, line := range slices.Concat(UnregisteredTexts(r), PresumedTexts(r), NotCheckedTexts(r), acceptedTextsIn(r, t.zone)) {
 		sheet.Line(line)
 	}
@@ -52,7 +55,30 @@ func writeTable(w io.Writer, r *reconcile.Report, t tally) error {
 	if slices.ContainsFunc(t.checks, func(c Group) bool { return c.Open > 0 && c.Entry().NamesTask }) {
 		sheet.Line(texts.Say("report.tasks"))
 	}
+
+	sheet.Gap()
+	sheet.Line(normalLine(len(r.Scopes)-len(notable), normal))
+
 	return finishTable(w, sheet, r, t)
+}
+
+// namedChecks is how many checks a row of [addNotMade] names.
+const namedChecks = 4
+
+// addNotMade has one row for each reason why checks were not made.
+func addNotMade(sheet *tabular.Sheet, r *reconcile.Report) {
+	byReason := map[string][]string{}
+	for _, check := range slices.Sorted(maps.Keys(r.NotMade)) {
+		byReason[r.NotMade[check]] = append(byReason[r.NotMade[check]], check)
+	}
+
+	addList(sheet, table.Row{"NOT CHECKED", "WHY"}, slices.Sorted(maps.Keys(byReason)), func(why string) table.Row {
+		if n := len(byReason[why]); n > namedChecks {
+			return table.Row{texts.Say("report.many_checks", "n", n), texts.Label(why)}
+		}
+
+		return table.Row{strings.Join(byReason[why], ", "), texts.Label(why)}
+	})
 }
 
 // WriteBrief is the table for a shop that has nothing installed. It says what the findings mean, and leaves out the steps,
@@ -61,7 +87,7 @@ func WriteBrief(w io.Writer, language string, width int, r *reconcile.Report) er
 	t := tallyOf(r)
 	t.language = texts.Language(language)
 	sheet := &tabular.Sheet{Language: t.language, Width: width}
-	if addScopes(sheet, r); len(r.Scopes) == 0 {
+	if addScopes(sheet, r, r.Scopes); len(r.Scopes) == 0 {
 		sheet.Line(texts.Say("report.unread"))
 	}
 	addList(sheet, table.Row{"SEVERITY", "CHECK", "SUBJECT", "FINDING"}, settingsLast(r.Findings), func(f reconcile.Finding) table.Row {
@@ -105,13 +131,13 @@ func finishTable(w io.Writer, sheet *tabular.Sheet, r *reconcile.Report, t tally
 	return err
 }
 
-func addScopes(sheet *tabular.Sheet, r *reconcile.Report) {
+func addScopes(sheet *tabular.Sheet, r *reconcile.Report, scopes []reconcile.ScopeReport) {
 	numbers, header := columnsOf(r), table.Row{"SCOPE"}
 	for _, head := range numbers.heads() {
 		header = append(header, head)
 	}
-	rows := make([]table.Row, 0, len(r.Scopes))
-	for _, s := range r.Scopes {
+	rows := make([]table.Row, 0, len(scopes))
+	for _, s := range scopes {
 		row := table.Row{s.Reservation().Tag()}
 		for _, cell := range numbers.cells(s) {
 			row = append(row, cell)

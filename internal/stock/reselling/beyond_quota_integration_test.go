@@ -73,7 +73,8 @@ func TestCoveredLatePaymentsAreOnlyANotice(t *testing.T) {
 				s.equal("the verdict", report.Verdict, reconcile.VerdictConsistent)
 				s.equal("tasks", len(report.Tasks(func(string) bool { return true })), 0)
 
-				printed := s.printStored(report, "table")
+				printed := s.printStored(report, "table") + s.printStored(report, "markdown")
+				s.equal("the count is in "+printed, strings.Contains(printed, "from late payments"), true)
 				s.equal("the notice is in "+printed, strings.Contains(printed, "late payments exceed the quota"), true)
 				for _, wrong := range []string{"sale pause", "recount", "--add", "--repair"} {
 					s.equal(wrong+" is in "+printed, strings.Contains(printed, wrong), false)

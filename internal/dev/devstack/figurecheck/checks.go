@@ -181,10 +181,16 @@ func (c *checker) checkScopeTables() {
 
 // checkReconcile is for an activity that was not rolled.
 func (c *checker) checkReconcile() {
-	t := parseTable(c.run("reconcile"))
 	var sum figures
-	for _, row := range t.rows {
-		sum = sum.plus(t.figures(row))
+	for _, t := range parsePage(c.run("reconcile", "--output", "html")).tables {
+		if !slices.Contains(t.head, "Deviation") {
+			continue
+		}
+
+		for _, row := range t.rows {
+			sum = sum.plus(t.figures(row))
+		}
 	}
-	c.want("reconcile", sum, map[string]int64{"TOTAL": c.all.total, "SOLD": c.all.sold, "CANCELLED": c.all.cancelled, "AVAILABLE": c.all.available, "UNDECIDED": 0})
+
+	c.want("reconcile", sum, map[string]int64{"Total": c.all.total, "Sold": c.all.sold, "Cancelled": c.all.cancelled, "Available": c.all.available, "Undecided": 0})
 }

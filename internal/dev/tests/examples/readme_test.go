@@ -34,11 +34,16 @@ func TestTheReadmeHasTheSameSaleInBothLanguages(t *testing.T) {
 }
 
 func TestTheConceptsShowARealReport(t *testing.T) {
-	report := readText(t, repository+"reconcile/render/testdata/consistent.table")
+	report := readText(t, repository+"reconcile/render/testdata/drift.table")
 
 	for _, page := range []string{repository + "docs/learn/concepts.md", repository + "docs/learn/concepts.zh-CN.md"} {
-		if !strings.Contains(readText(t, page), "\n"+report+"```") {
-			t.Errorf("%s must show this report:\n%s", page, report)
+		_, sample, found := strings.Cut(readText(t, page), "$ reconciler reconcile\n")
+		sample, _, _ = strings.Cut(sample, "```")
+
+		for part := range strings.SplitSeq(sample, "…\n") {
+			if !found || !strings.Contains(report, part) {
+				t.Errorf("%s must show a part of this report:\n%s", page, report)
+			}
 		}
 	}
 }

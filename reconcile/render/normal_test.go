@@ -1,0 +1,73 @@
+package render_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/seckill/reconciler/reconcile"
+	"github.com/seckill/reconciler/reconcile/render"
+)
+
+// normalDay has consistent buckets, in which cancelled orders hold their units.
+func normalDay(buckets, cancelled int64) *reconcile.Report {
+	r := empty()
+	for bucket := range buckets {
+		r.Scopes = append(r.Scopes, row(bucket, reconcile.VerdictConsistent, 60, 40, 40))
+	}
+	for i := range cancelled {
+		r.Findings = append(r.Findings, finding(reconcile.CheckCancelledHoldsStock, reconcile.SeverityInfo, i%buckets, fmt.Sprint("rid", i), "its order was cancelled"))
+	}
+
+	return r
+}
+
+func TestANormalDayIsOneLineHoweverLarge(t *testing.T) {
+	for _, n := range []int64{2, 35, 5000} {
+		r := normalDay(n, n)
+		r.Omitted = map[string]int{reconcile.CheckCancelledHoldsStock: 7}
+		settle(r)
+
+		want := fmt.Sprintf("Normal: %d buckets agree with the orders; %d cancelled orders hold their units. `--output json` has the details.\n\n"+
+			"consistent: %[1]d scopes, 0 findings, 0 incomplete (2.25s)\n", n, n+7)
+		if got := write(t, render.FormatTable, r); got != want {
+			t.Errorf("got\n%swant\n%s", got, want)
+		}
+		if got := strings.Count(write(t, render.FormatJSON, r), "its order was cancelled"); got != int(n) {
+			t.Errorf("the JSON has %d of %d findings", got, n)
+		}
+	}
+}
+
+func TestWhatIsNotNormalIsListedWithItsBucket(t *testing.T) {
+	for name, change := range map[string]func(*reconcile.Finding){
+		"a warning":        func(f *reconcile.Finding) { f.Severity = reconcile.SeverityWarning },
+		"drift":            func(f *reconcile.Finding) { f.Severity = reconcile.SeverityCritical },
+		"a planned repair": func(f *reconcile.Finding) { f.Repair.State = reconcile.RepairStatePlanned },
+		"a failed repair":  func(f *reconcile.Finding) { f.Repair.State = reconcile.RepairStateFailed },
+		"a repair":         func(f *reconcile.Finding) { f.Repair.State = reconcile.RepairStateDone },
+		"a skipped repair": func(f *reconcile.Finding) { f.Repair.Detail = "skipped: a person holds the scope" },
+	} {
+		r := normalDay(3, 3)
+		change(&r.Findings[1])
+		table := write(t, render.FormatTable, settle(r))
+
+		for text, want := range map[string]bool{"rid1": true, ":b:1": true, "rid2": false, ":b:2": false, "2 buckets agree with the orders; 2 cancelled": true} {
+			if strings.Contains(table, text) != want {
+				t.Errorf("%s: shows %q: %t\n%s", name, text, !want, table)
+			}
+		}
+	}
+}
+
+func TestTheManualShowsARealNormalDay(t *testing.T) {
+	report := write(t, render.FormatTable, settle(normalDay(10, 33)))
+	indented := "    " + strings.ReplaceAll(report, "\n\n", "\n\n    ")
+
+	for _, page := range []string{"README.md", "README.zh-CN.md", "docs/operate/running.md"} {
+		if text, err := os.ReadFile("../../" + page); err != nil || !strings.Contains(string(text), indented) {
+			t.Errorf("%s must show this report (%v):\n%s", page, err, indented)
+		}
+	}
+}
