@@ -4,12 +4,15 @@ package daemon_test
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/dev/devstack/stacktest"
+	"github.com/seckill/reconciler/internal/health/status"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/repair/approval"
 	"github.com/seckill/reconciler/reconcile"
@@ -74,7 +77,7 @@ func TestOneTaskForAllStuckScopesCanBeApproved(t *testing.T) {
 	}
 }
 
-func TestCancelledOrdersAreAWarningOnlyInASoldOutSale(t *testing.T) {
+func TestCancelledOrdersNotifyOnceAndOnlyInASoldOutSale(t *testing.T) {
 	t.Parallel()
 	s := newSale(t, stacktest.Shared(t)).beside(3)
 	buy := func() string {
@@ -97,21 +100,43 @@ func TestCancelledOrdersAreAWarningOnlyInASoldOutSale(t *testing.T) {
 	cancel(buy())
 	second := buy()
 	warns(0)
-	buy()
+	third := buy()
 	task, d := warns(1)[0], s.open()
-	if notifying, err := d.Postgres.Tasks.UnresolvedIDs(t.Context(), 10); err != nil || len(notifying) > 0 || task.Notifies() {
-		t.Errorf("somebody is called for %v, %v", notifying, err)
+	if notifying, err := d.Postgres.Tasks.UnresolvedIDs(t.Context(), 10); err != nil || len(notifying) != 1 {
+		t.Errorf("the tasks that notify are %v, %v", notifying, err)
 	}
-	if report := s.approves(d, task, approval.Selection{Action: approval.Accept}); !report.Resolved {
-		t.Errorf("the task stays open: %+v", report)
+
+	// Neither a pause nor more cancellations make a second task, or a trouble that could escalate.
+	setState := func(state string) {
+		s.must(nil, s.redis.HSet(t.Context(), reservation.DefaultKeyspace.Meta(s.scope), "state", state).Err())
 	}
-	warns(0)
+	setState("PAUSED")
+	warns(1)
+	setState("ACTIVE")
 	cancel(second)
-	warns(2)
+	if again := warns(2)[0]; again.ID != task.ID {
+		t.Errorf("task %d has become task %d", task.ID, again.ID)
+	}
+
+	troubles := slices.DeleteFunc(d.StatusSummary(t.Context()).Troubles(), func(trouble status.Trouble) bool {
+		return !strings.HasPrefix(trouble.Key, reconcile.CheckCancelledHoldsStock)
+	})
+	if len(troubles) != 1 || troubles[0].Doubt || len(troubles[0].Affected) > 0 {
+		t.Errorf("the troubles are %+v", troubles)
+	}
+
 	s.config.Returns.Enabled = true
 	warns(0)
 	s.config.Returns.Enabled = false
 	warns(2)
+
 	s.exec(`UPDATE seckill.scope SET starts_at = now() - interval '2 minutes', ends_at = now() - interval '1 minute'`)
+	warns(0)
+	s.exec(`UPDATE seckill.scope SET ends_at = now() + interval '1 hour'`)
+
+	if report := s.approves(d, warns(2)[0], approval.Selection{Action: approval.Accept}); !report.Resolved {
+		t.Errorf("the task stays open: %+v", report)
+	}
+	cancel(third)
 	warns(0)
 }

@@ -14,15 +14,15 @@ import (
 
 // Notifies is false for a task that is only listed.
 func (t Task) Notifies() bool {
-	switch t.Traits().Notifies {
-	case taskkind.Silent:
-		return false
-	case taskkind.WithSample:
+	if t.Traits().Notifies == taskkind.WithSample {
 		return len(t.Sample) > 0
-	default:
-		return !t.Routine
 	}
+
+	return !t.Routine
 }
+
+// ReportsFault is true for a task that notifies, and may explain other problems of its sale.
+func (t Task) ReportsFault() bool { return t.Notifies() && t.Traits().Notifies != taskkind.Once }
 
 // mayBeMaintenance is [Task].Routine at that time of the server's clock.
 func (t Task) mayBeMaintenance(now time.Time) bool {

@@ -113,6 +113,7 @@ type urgency int
 
 const (
 	silent urgency = iota
+	once           // see [taskkind.Once]
 	ifItLasts
 	atOnce
 )
@@ -452,8 +453,9 @@ func (f *facts) openTasks() (all []Problem) {
 		if taskkind.Of(t.Kind).AboutVersion {
 			p.risk = f.riskOfAllocation(places[p.version])
 		}
-		if p.routine = t.Routine; !t.Notifies() {
-			p.rank, p.notifies = rankRest, silent
+		if p.routine = t.Routine; !t.ReportsFault() {
+			p.rank = rankRest
+			p.notifies = map[bool]urgency{true: once, false: silent}[t.Notifies()]
 		}
 		if f.covers(p.version) {
 			all, blocked = append(all, p), blocked || t.Kind == reservation.TaskSendBlocked
@@ -616,6 +618,8 @@ func (h Summary) troubleOf(p Problem) Trouble {
 	case p.reminder != "":
 		t.Key = p.reminder
 		t.Reminder = true
+	case p.notifies == once:
+		t.Key += " a:" + p.version.ActivityID
 	case p.kind == kindLostCommits:
 		t.LostData = true
 	case p.kind == kindNoConsumer:

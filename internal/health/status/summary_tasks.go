@@ -32,7 +32,7 @@ func (f *facts) worstTasks() map[reservation.VersionID]*SaleTask {
 	worst := map[reservation.VersionID]*SaleTask{}
 	for _, t := range inTurn(f.tasks) {
 		entry := texts.Outline(t.Kind, t.About())
-		if entry.Risk == taskkind.NoRisk || !t.Notifies() {
+		if entry.Risk == taskkind.NoRisk || !t.ReportsFault() {
 			continue
 		}
 		for _, id := range salesOf(t) {

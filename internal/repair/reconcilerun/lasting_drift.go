@@ -107,11 +107,11 @@ func lastingCause(report *reconcile.Report, f reconcile.Finding) string {
 	return CauseLasting
 }
 
-// salesWithTasks returns the sales that have a task which notifies.
+// salesWithTasks returns the sales that have a task about a fault.
 func salesWithTasks(open []pgstore.Task) map[reservation.VersionID]bool {
 	hasTask := map[reservation.VersionID]bool{}
 	for _, t := range open {
-		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.Notifies() {
+		if scope, err := reservation.ParseTag(t.Scope); err == nil && t.ReportsFault() {
 			hasTask[scope.VersionID()] = true
 		}
 	}

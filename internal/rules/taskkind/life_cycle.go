@@ -24,13 +24,15 @@ const (
 	ViewWatch      Closer = "view_watch"     // monitor: whether the views show what the shop means
 )
 
-// Notification says when a task notifies somebody. One that does not is only listed.
+// Notification says when a task notifies somebody. Until then it is only listed.
 type Notification int
 
 // When a task notifies.
 const (
 	AtOnce Notification = iota
-	Silent
+	// Once: the task reports the price of a setting, and no fault. It explains no other problem, and does not notify
+	// again when its count grows.
+	Once
 	// WithSample: only once it has a sample, which its detector adds when it is sure what has failed.
 	WithSample
 	// AfterMaintenance: after [MaintenanceLasts], or as soon as it has a detail, which says what was lost.

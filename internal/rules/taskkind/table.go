@@ -171,7 +171,7 @@ var table = []struct {
 		Severity: Info, Risk: StockHeld, Closer: SoldOutWatch,
 		Accept: Always, OnlyReported: true, Turn: ReturnTurn, AllowsRecount: true,
 	}},
-	{"cancelled_order_holds_stock/sold_out", Traits{Notifies: Silent}}, // a shop may leave its cancelled orders unsold
+	{"cancelled_order_holds_stock/sold_out", Traits{Notifies: Once, Dismissal: PermanentIfRejected}}, // a shop may leave its cancelled orders unsold
 	// Its other causes are those of releases up to 0.11.0. Their closer never finds them, and so resolves the stored tasks.
 	{TaskOffersTooFew, Traits{
 		Severity: Warning, Risk: StockHeld, Closer: StockRowWatch,

@@ -1631,9 +1631,9 @@ cancelled_order_holds_stock/sold_out:
     zh: 秒杀已售罄，但有库存仍被已取消的订单占用
   means:
     en: >-
-      Buyers see "sold out" while these units stay unsold, because `returns.enabled` is off. This task does not send a
-      notification.
-    zh: 由于未开启 `returns.enabled`，这些库存卖不出去，用户却看到“已售罄”。此任务不会发出通知。
+      Buyers see "sold out" while these units stay unsold, because `returns.enabled` is off. This task notifies once, and
+      does not return for this version after you accept it.
+    zh: 由于未开启 `returns.enabled`，这些库存卖不出去，用户却看到“已售罄”。此任务只通知一次，接受后不会在该版本再次出现。
   steps:
     - en: >-
         To resell these units, set `returns.enabled: true` and restart the daemon. To leave them unsold, run `reconciler
