@@ -114,12 +114,12 @@ func TestStatusNamesTheCancelledUnitsOfAReplacedRound(t *testing.T) {
 		s.startSecondRound(4)
 
 		s.markCancelled(true, "buyer1", "buyer2")
-		s.wantSaid("status", true, `--version 2 --add 2 --reason "earlier-round-1"`)
-		s.run(exitDone, "sale supply $SKU --version 2 --add 2 --reason earlier-round-1")
+		s.wantSaid("status", true, `--version 2 --add 2 --reason "earlier-round-v2-1"`)
+		s.run(exitDone, "sale supply $SKU --version 2 --add 2 --reason earlier-round-v2-1")
 		s.wantSaid("status", false, "--add")
 
 		s.markCancelled(true, "buyer3", "buyer4")
-		s.wantSaid("status", true, `--add 2 --reason "earlier-round-3"`)
+		s.wantSaid("status", true, `--add 2 --reason "earlier-round-v2-3"`)
 		s.wantSaid("report sale --output json --activity "+s.scope.ActivityID, true, `"withdrawn": 6`, `"held_by_cancelled": 2`, `"left": 6`, `"replaced"`)
 
 		s.run(exitDone, "sale supply $SKU --version 2 --withdraw 1 --reason damaged")

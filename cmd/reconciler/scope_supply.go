@@ -1,31 +1,29 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/apitypes"
-	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/services"
 	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
 )
 
 func newScopeSupply(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "supply",
 		Short: "Add or withdraw stock during a sale",
-		Long: `Adjusts the stock of a running version. Added units are split evenly among the buckets
-that are ACTIVE or PAUSED and not held. Requires act mode.
+		Long: `Adjusts the stock of a running version, by default the current one. Added units are split
+evenly among the buckets that are ACTIVE or PAUSED and not held. Requires act mode.
 
 A withdrawal takes withheld units first, and then available ones from the fullest buckets.
 That can leave buyers as many units as before, so while your stock table lacks any, it
@@ -40,20 +38,23 @@ the quota. Units of orders that were cancelled in an earlier version go on sale 
 --add; "reconciler status" shows how many there are.
 
 Rerunning the same command is safe: it completes the adjustment and never applies it
-twice. For a second adjustment of the same size, use a different --reason or --id.
+twice, even after a roll. For a second adjustment of the same size, in any version of the
+SKU, use a different --reason or --id.
 
 Exit status: 0 done; 1 refused, or fewer units were withdrawn than requested; 3 a
 dependency is unreachable, or the adjustment has not finished yet.`,
-		Example: `  reconciler sale supply --activity 10001 --sku 88001 --version 7 --add 500 --reason "delivery 4711"
-  reconciler sale supply --activity 10001 --sku 88001 --version 7 --withdraw 200 --reason "water damage" --dry-run
-  reconciler sale supply --activity 10001 --sku 88001 --version 7 --follow --reason "the warehouse has counted"`,
+		Example: `  reconciler sale supply --activity 10001 --sku 88001 --add 500 --reason "delivery 4711"
+  reconciler sale supply --activity 10001 --sku 88001 --withdraw 200 --reason "water damage" --dry-run
+  reconciler sale supply --activity 10001 --sku 88001 --follow --reason "the warehouse has counted"`,
 		Args: args(),
 	}
 	var s sales.Adjustment
 	var add, withdraw int64
 	var follow bool
-	chosen := selectorFlags(cmd, true)
+	chosen := selectorFlags(cmd, false)
+	require(cmd, "activity", "sku")
 	f := cmd.Flags()
+	f.Lookup("version").Usage += " (default: the current one)"
 	f.Int64Var(&add, "add", 0, "`units` to add")
 	f.Int64Var(&withdraw, "withdraw", 0, "`units` to withdraw")
 	f.BoolVar(&follow, "follow", false, "change only Redis, to match the shop's available stock")
@@ -63,14 +64,6 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 	f.BoolVar(&s.DryRun, "dry-run", false, "validate and show the plan without applying it")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
-	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		err := checkUsage(cmd)
-		if err != nil && strings.HasPrefix(err.Error(), "--version is missing") {
-			return cmp.Or(a.missingVersion(cmd, chosen), err)
-		}
-
-		return err
-	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := checkAdjustmentFlags(cmd, follow, add+withdraw); err != nil {
 			return usageError(cmd, err)
@@ -78,9 +71,13 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 		if err := by.checkReason(cmd); err != nil && !s.DryRun {
 			return err
 		}
-		s.Key.ActivityID, s.Key.SKUID, s.Key.Version, s.Bucket = chosen.activity, chosen.sku, chosen.version, chosen.filter().Bucket
+		s.Bucket = chosen.filter().Bucket
 		s.Units, s.Actor, s.Reason = add-withdraw, by.actor, by.reason
-		return a.withTransfers(cmd, func(ctx context.Context, m mover) error {
+		return a.withTransfers(cmd, func(ctx context.Context, m mover) (err error) {
+			if s.Key, err = chosen.saleOrCurrent(ctx, m.Services); err != nil {
+				return err
+			}
+
 			change := m.Sales.Adjustment
 			if follow {
 				change = m.Sales.FollowShop
@@ -91,34 +88,22 @@ dependency is unreachable, or the adjustment has not finished yet.`,
 	return cmd
 }
 
-// missingVersion is the error for a command that names a SKU and no version. It is nil if the current version is unknown,
-// which leaves the usual error about a missing flag.
-func (a *app) missingVersion(cmd *cobra.Command, chosen *selector) error {
-	const patience = 5 * time.Second // a usage error must not wait for a store that is down
+// saleOrCurrent is the version that the flags name, or else the current one.
+func (s *selector) saleOrCurrent(ctx context.Context, svc *services.Services) (reservation.VersionID, error) {
+	if s.flags.Changed("version") {
+		return reservation.VersionID{ActivityID: s.activity, SKUID: s.sku, Version: s.version}, nil
+	}
 
-	bounded, cancel := context.WithTimeout(cmd.Context(), patience)
-	defer cancel()
-	cmd.SetContext(bounded)
+	current, err := svc.Sales.CurrentSale(ctx, s.activity, s.sku)
 
-	var missing error
-	_ = a.withScopes(cmd, func(ctx context.Context, svc *services.Services, _ config.Config) error {
-		current, err := svc.Sales.Choose(ctx, chosen.choice())
-		if err == nil {
-			missing = fmt.Errorf("--version is missing: the current version is %[1]d, so add --version %[1]d. "+
-				"With it, a repeat of this command cannot adjust a later version too", current.Version)
-		}
-
-		return err
-	})
-
-	return missing
+	return current, s.explain(ctx, svc.Postgres, err)
 }
 
 func checkAdjustmentFlags(cmd *cobra.Command, follow bool, units int64) error {
 	given := cmd.Flags().Changed
 	switch {
 	case follow && slices.ContainsFunc([]string{"add", "withdraw", "bucket", "id", "total-raised"}, given):
-		return errors.New("--follow calculates the units and buckets: pass only the version, --reason and optionally --dry-run")
+		return errors.New("--follow calculates the units and buckets: pass only the sale, --reason and optionally --dry-run")
 	case !follow && (given("add") == given("withdraw") || units < 1):
 		return errors.New("give either --add or --withdraw, with at least 1 unit, or --follow")
 	default:
@@ -135,8 +120,8 @@ func (a *app) adjustment(ctx context.Context, svc *services.Services, change fun
 	a.warnIfNotCurrent(ctx, svc, s.Key.ActivityID, s.Key.Version)
 	a.warn(a.translated(done.Warnings)...)
 	if done.Repeated {
-		a.warn(fmt.Sprintf("%s started this stock adjustment at %s, and it is applied only once. For another one, use a different --reason or --id",
-			done.Rows[0].CreatedBy, a.stamp(done.Rows[0].CreatedAt)))
+		a.warn(fmt.Sprintf("%s started this stock adjustment at %s in version %d, and it is applied only once. For another one, use a different --reason or --id",
+			done.Rows[0].CreatedBy, a.stamp(done.Rows[0].CreatedAt), done.Rows[0].Key.Version))
 	}
 	if done.Recovered {
 		a.warn("Redis already has these units, and PostgreSQL had lost their record, so they are recorded without being added again")
@@ -207,6 +192,8 @@ func adjustmentSummary(done sales.Adjusted, planned bool) string {
 	}
 
 	switch {
+	case done.InOtherVersion:
+		return fmt.Sprintf("Nothing was changed, because version %d already got this adjustment. This version has %s", done.Rows[0].Key.Version, numbers)
 	case planned:
 		return "Dry run: nothing was changed. The version would have " + numbers
 	case done.OwnStock && done.Units < 0:

@@ -103,14 +103,3 @@ func TestUsersTextControlsNoTerminalInAnyFormat(t *testing.T) {
 
 	s.run(exitDone, "report sale $ACTIVITY --released -o csv", reason) // a pipe keeps the bytes
 }
-
-func TestAnAdjustmentWithoutAVersionNamesTheCurrentOne(t *testing.T) {
-	t.Parallel()
-
-	s := newTroubledShop(t, 1)
-	s.run(exitDone, "sale roll $ACTIVITY")
-
-	s.run(exitFailed, "sale supply $SKU --add 1 --reason delivery", "the current version is 2, so add --version 2")
-	s.run(exitFailed, "sale supply $ACTIVITY --sku other --add 1 --reason delivery", "--version is missing\n")
-	s.wantStock(s.at(2, 0), "ACTIVE", 9, 0)
-}

@@ -60,7 +60,7 @@ var waysOutOfStock = []wayOut{
 	}, steps: []step{byHand((*troubledShop).keepDaemonRunning)}},
 	{kind: "offers_too_few", cause: "earlier_round", name: "added", raisedBy: theDaemon, stage: (*troubledShop).cancelInEarlierRound, steps: []step{
 		typedThen(func(s *troubledShop) {
-			s.run(exitDone, "sale supply $SKU --version 2 --add 1 --reason earlier-round-1")
+			s.run(exitDone, "sale supply $SKU --version 2 --add 1 --reason earlier-round-v2-1")
 		}),
 	}},
 	{kind: "offers_too_few", cause: "earlier_round", name: "dismissed", raisedBy: theDaemon, stage: (*troubledShop).cancelInEarlierRound, steps: []step{skipped, typed}},

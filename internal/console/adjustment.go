@@ -12,6 +12,7 @@ import (
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reservation"
 )
 
 var errUnits = errors.New("the units must be a whole number above 0")
@@ -31,7 +32,7 @@ type adjustmentData struct {
 // adjustment previews a change of stock on GET and makes it on POST. The preview draws the request's id, so a form that
 // is sent twice changes the stock once.
 func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
-	data, err := adjustmentOf(r)
+	data, err := c.adjustmentOf(r)
 	if wrong, is := errors.AsType[fieldError](err); is && wrong.field == "units" || is && wrong.field == "reason" {
 		data.Retry = wrong.field == "reason"
 		c.render(w, r, data.fail(err), "supply", &data)
@@ -63,10 +64,19 @@ func (c *Console) adjust(ctx context.Context, request sales.Adjustment) (sales.A
 	return c.manager().Adjustment(ctx, request)
 }
 
-func adjustmentOf(r *http.Request) (d adjustmentData, err error) {
+// saleOrCurrent is the version that the path names, or else the SKU's current one.
+func (c *Console) saleOrCurrent(r *http.Request) (reservation.VersionID, error) {
+	if r.PathValue("version") != "" {
+		return versionOf(r)
+	}
+
+	return c.manager().CurrentSale(r.Context(), r.PathValue("activity"), r.PathValue("sku"))
+}
+
+func (c *Console) adjustmentOf(r *http.Request) (d adjustmentData, err error) {
 	s := &d.Request
 	d.r, d.Action = r, r.FormValue("action")
-	if s.Key, err = versionOf(r); err != nil {
+	if s.Key, err = c.saleOrCurrent(r); err != nil {
 		return d, err
 	}
 	f := &form{r: r}
@@ -99,7 +109,7 @@ type adjustmentAnswer struct {
 }
 
 func (c *Console) apiAdjustment(w http.ResponseWriter, r *http.Request) error {
-	data, err := adjustmentOf(r)
+	data, err := c.adjustmentOf(r)
 	if err != nil {
 		return err
 	}

@@ -171,15 +171,21 @@ func (c *Console) saleRoutes() []route {
 		},
 		{
 			id: "supplyVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}/supply", summary: "Add or withdraw stock, as `reconciler sale supply`; it can be repeated",
-			serve: c.apiAdjustment, answer: adjustmentAnswer{}, body: []field{
-				required("action", "What to do.", "add", "withdraw"), required("units", "How many."), optional("bucket", "Change only this bucket."),
-				optional("id", "The name by which a repetition is recognised; by default, by its units, bucket and reason."),
-				optional("total_raised", "Your own stock table has the added units.", "true", "false"),
-				optional("force", "Confirms a withdrawal that takes withheld units, and so may leave buyers as many as before.", "true", "false"),
-				optional(reasonField.name, reasonField.means), dryRunField,
-			},
+			serve: c.apiAdjustment, answer: adjustmentAnswer{}, body: adjustmentFields,
+		},
+		{
+			id: "supplySKU", pattern: "POST /api/v1/scopes/{activity}/{sku}/supply", summary: "Add or withdraw stock in the SKU's current version; it can be repeated, also after a roll",
+			serve: c.apiAdjustment, answer: adjustmentAnswer{}, body: adjustmentFields,
 		},
 	}
+}
+
+var adjustmentFields = []field{
+	required("action", "What to do.", "add", "withdraw"), required("units", "How many."), optional("bucket", "Change only this bucket."),
+	optional("id", "The name by which a repetition is recognised, in any version of the SKU; by default, by its units, bucket and reason."),
+	optional("total_raised", "Your own stock table has the added units.", "true", "false"),
+	optional("force", "Confirms a withdrawal that takes withheld units, and so may leave buyers as many as before.", "true", "false"),
+	optional(reasonField.name, reasonField.means), dryRunField,
 }
 
 func (c *Console) activityRoutes() []route {

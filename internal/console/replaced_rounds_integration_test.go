@@ -34,15 +34,15 @@ func TestPagesAdviseAddingTheUnitsOfARolledVersion(t *testing.T) {
 
 	s.exec(`UPDATE shop.stock SET total = total - 3 WHERE (sku_id, activity_version) = ('tee', 7)`)
 
-	advised := versionPath(next) + "/supply?action=add&reason=earlier-round-1&units=3"
+	advised := versionPath(next) + "/supply?action=add&reason=earlier-round-v8-1&units=3"
 	if !strings.Contains(html.UnescapeString(v.page(versionPath(next))), advised) {
 		t.Errorf("no button leads to %s", advised)
 	}
 	preview := v.page(advised)
-	if !strings.Contains(preview, `value="earlier-round-1"`) {
+	if !strings.Contains(preview, `value="earlier-round-v8-1"`) {
 		t.Error("the form lacks the advised reason")
 	}
-	reads(t, v.press(preview, "add", "earlier-round-1"), "Stock adjusted")
+	reads(t, v.press(preview, "add", "earlier-round-v8-1"), "Stock adjusted")
 	reads(t, v.page(versionPath(next)), "!in an earlier round", "Units added since: 3", "Available 47")
 	reads(t, v.page(s.activityPath()), "Sold 3 Total: 250")
 

@@ -117,6 +117,10 @@ func TestASaleFromBeginningToEndByTheAPI(t *testing.T) {
 	for _, repeated := range []string{"false", "true"} {
 		api.answers(sale+"/supply", fields{"action": "add", "units": "50", "reason": "a delivery"}, 200, "total:350", "repeated:"+repeated)
 	}
+	current := "/scopes/" + s.spec.ActivityID + "/bread/supply"
+	api.answers(current, fields{"action": "add", "units": "50", "reason": "a delivery"}, 200, "total:350", "repeated:true")
+	api.answers(current, fields{"action": "add", "units": "7", "dry_run": "true"}, 200, "total:357")
+	api.answers("/scopes/"+s.spec.ActivityID+"/cake/supply", fields{"action": "add", "units": "7", "reason": "no such SKU"}, 404)
 	api.answers(sale+"/supply", fields{"action": "withdraw", "units": "5", "bucket": "1", "id": "w1", "reason": "damaged"}, 200, "available:345")
 	api.answers(sale+"/supply", fields{"action": "withdraw", "units": "999", "reason": "all"}, 409)
 	if _, list := s.program(readToken).call(http.MethodGet, "/api/v1"+sale+"/supply", nil); len(list["transfers"].([]any)) != 3 {

@@ -16,7 +16,7 @@ import (
 )
 
 // Adjustment adds stock to a running version, or withdraws some. Without an ID, a request for the
-// same units and bucket, with the same reason, counts as a repetition.
+// same units and bucket, with the same reason, counts as a repetition, in any version of the SKU.
 type Adjustment struct {
 	transfer.SupplyRequest
 	TotalRaised bool // an adopter's total was raised, where no view shows it
@@ -34,6 +34,8 @@ type Adjusted struct {
 	Repeated  bool  // an earlier call began it
 	Recovered bool  // Redis already had the units, and PostgreSQL had lost their record
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
+
+	InOtherVersion bool // the earlier call has ended in the version that Rows name
 
 	Warnings []texts.Text // see [Manager.AwaitDurability]
 	Caution  texts.Text   // why a withdrawal needs a confirmation
@@ -66,6 +68,23 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 		return Adjusted{}, err
 	}
 
+	if !s.DryRun {
+		unlock, err := m.postgres.LockAdjustment(ctx, s.Key.ActivityID)
+		if err != nil {
+			return Adjusted{}, err
+		}
+		defer unlock()
+	}
+
+	switch earlier, err := m.rowsInOtherVersion(ctx, s); {
+	case err != nil:
+		return Adjusted{}, err
+	case slices.ContainsFunc(earlier, transfer.Transfer.Open):
+		s.Key = earlier[0].Key // it is finished where it began
+	case len(earlier) > 0:
+		return m.repeatOfOtherVersion(ctx, s, earlier)
+	}
+
 	if s.DryRun {
 		return m.planAdjustment(ctx, s)
 	}
@@ -73,12 +92,6 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 }
 
 func (m *Manager) adjust(ctx context.Context, s Adjustment) (Adjusted, error) {
-	unlock, err := m.postgres.LockAdjustment(ctx, s.Key.ActivityID)
-	if err != nil {
-		return Adjusted{}, err
-	}
-	defer unlock()
-
 	result, err := m.planAdjustment(ctx, s)
 	if err == nil && !result.Caution.IsZero() && !s.Confirmed {
 		return Adjusted{Caution: result.Caution}, transfer.RefuseSupplyAs(ErrWithdrawsWithheld, texts.Sentences(texts.Say("supply.unconfirmed"), result.Caution))

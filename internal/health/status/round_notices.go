@@ -87,7 +87,7 @@ func (k *skuRounds) leftoverStep(l Leftover, reference bool) texts.Text {
 		flags += " --total-raised"
 	}
 
-	add := texts.Say("rounds.add", "flags", flags, "units", l.Units, "serial", k.serial())
+	add := texts.Say("rounds.add", "flags", flags, "units", l.Units, "number", l.To.Version, "serial", k.serial())
 
 	switch {
 	case l.OffSale() == 0:
@@ -103,7 +103,7 @@ func (k *skuRounds) leftoverStep(l Leftover, reference bool) texts.Text {
 	}
 }
 
-// serial makes the reason of each advised addition unique. The command would take the same reason for a repeat.
+// serial makes the reason of each advised addition unique within its version. The command would take the same reason for a repeat.
 func (k *skuRounds) serial() int64 {
 	serial := int64(1)
 	for _, b := range k.currentBuckets() {

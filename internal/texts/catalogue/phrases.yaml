@@ -1116,8 +1116,8 @@ rounds.no_row:
   en: The stock view shows no row for this round.
   zh: 库存视图中没有本轮的记录。
 rounds.add:
-  en: If you have the goods and want to sell them, run `reconciler sale supply {flags} --add {units} --reason "earlier-round-{serial}"`.
-  zh: 如果确实有货且希望售卖，请运行 `reconciler sale supply {flags} --add {units} --reason "earlier-round-{serial}"`。
+  en: If you have the goods and want to sell them, run `reconciler sale supply {flags} --add {units} --reason "earlier-round-v{number}-{serial}"`.
+  zh: 如果确实有货且希望售卖，请运行 `reconciler sale supply {flags} --add {units} --reason "earlier-round-v{number}-{serial}"`。
 rounds.no_room:
   en: If you have the goods and want to sell them, first make room in that row. With a row per version, move them there from the old one.
   zh: 如果确实有货且希望售卖，请先让该记录有余量。如果每个版本各有一条记录，请把它们从旧记录移过来。

@@ -91,7 +91,7 @@ func (w *world) offerLeftover(ctx context.Context, d *daemon.Daemon, l status.Le
 	w.changeTotals(skuID, changes, +1)
 
 	done, err := manager(d).Adjustment(ctx, sales.Adjustment{
-		Key: l.To, Units: units, Actor: operatorName, Reason: fmt.Sprint("earlier-round-", l.Added+1), TotalRaised: !l.HasRow,
+		Key: l.To, Units: units, Actor: operatorName, Reason: fmt.Sprintf("earlier-round-v%d-%d", l.To.Version, l.Added+1), TotalRaised: !l.HasRow,
 	})
 	if done.Units == 0 || done.Repeated {
 		w.changeTotals(skuID, changes, -1)

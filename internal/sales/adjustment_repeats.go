@@ -1,0 +1,66 @@
+package sales
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/reservation"
+)
+
+// CurrentSale names the version of a SKU that gateways sell. Its errors are those of [Manager.Choose].
+func (m *Manager) CurrentSale(ctx context.Context, activityID, skuID string) (reservation.VersionID, error) {
+	chosen, err := m.Choose(ctx, Choice{ActivityID: activityID, SKUs: []string{skuID}})
+
+	return reservation.VersionID{ActivityID: activityID, SKUID: skuID, Version: chosen.Version}, err
+}
+
+// rowsInOtherVersion returns the rows that the request has written in another version of its SKU, as before a roll.
+// A request that was cancelled before it moved a unit does not count: the roll advises to repeat it.
+func (m *Manager) rowsInOtherVersion(ctx context.Context, s Adjustment) ([]transfer.Transfer, error) {
+	sku := reservation.Selection{ActivityID: s.Key.ActivityID, SKUID: s.Key.SKUID}
+
+	rows, err := m.postgres.Transfers(ctx, pgstore.TransferFilter{Selection: sku, Adjustments: true})
+	if err != nil {
+		return nil, err
+	}
+
+	rows = slices.DeleteFunc(rows, func(t transfer.Transfer) bool { return t.RequestID != s.ID })
+	tookEffect := slices.IndexFunc(rows, func(t transfer.Transfer) bool { return t.Open() || t.Booked > 0 })
+	inOwnVersion := slices.ContainsFunc(rows, func(t transfer.Transfer) bool { return t.Key == s.Key })
+
+	if tookEffect < 0 || inOwnVersion {
+		return nil, nil
+	}
+
+	version := rows[tookEffect].Key
+	rows = slices.DeleteFunc(rows, func(t transfer.Transfer) bool { return t.Key != version })
+	slices.Reverse(rows) // the oldest first, as in the books
+
+	return rows, nil
+}
+
+// repeatOfOtherVersion reports a request that has ended in another version. Redis may have dropped that version, so only
+// the journal tells what the request did. The outlook is that of the version which was asked for.
+func (m *Manager) repeatOfOtherVersion(ctx context.Context, s Adjustment, rows []transfer.Transfer) (Adjusted, error) {
+	if err := s.matches(rows); err != nil {
+		return Adjusted{}, err
+	}
+
+	books, err := m.allocator.Books(ctx, s.Key)
+	if err != nil {
+		return Adjusted{}, err
+	}
+
+	result := Adjusted{ID: s.ID, Repeated: true, InOtherVersion: true}.from(books)
+	result.Rows = rows
+	result.Units = transfer.Supplied(rows)
+
+	if result.Units != s.Units {
+		return result, fmt.Errorf("%w: %d of %d, in version %d", ErrAdjustmentShort, -result.Units, -s.Units, rows[0].Key.Version)
+	}
+
+	return result, nil
+}
