@@ -289,7 +289,7 @@ func (a *app) verifyAdoption(cmd *cobra.Command, dir string, daemon config.Loade
 	if err := printExamination(out, examined, false); err != nil {
 		return err
 	}
-	report, err := a.reconcile(cmd.Context(), c, reconcile.Options{Deep: true, Rate: c.Reconcile.Rate}, reconcileFlags{actor: loginName()})
+	report, err := a.firstReconciliation(cmd.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -304,6 +304,16 @@ func (a *app) verifyAdoption(cmd *cobra.Command, dir string, daemon config.Loade
 		return err
 	}
 	return reportVerdict(report)
+}
+
+// firstReconciliation only warns if its report is not stored, because the installation does not depend on that.
+func (a *app) firstReconciliation(ctx context.Context, c config.Config) (*reconcile.Report, error) {
+	outcome, err := a.reconcile(ctx, c, reconcile.Options{Deep: true, Rate: c.Reconcile.Rate}, reconcileFlags{actor: loginName()})
+	if outcome.NotStored != nil {
+		a.warn("the report is not stored: " + outcome.NotStored.Error())
+	}
+
+	return outcome.Report, err
 }
 
 // printFirstReport replaces a report in which every check says that there is no sale.

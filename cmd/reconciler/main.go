@@ -5,7 +5,8 @@
 // Standard output carries a command's result and nothing else; logs, progress
 // and errors go to standard error. The exit status is 0 for done or
 // consistent, 1 for an error, 2 for confirmed drift, 3 for incomplete evidence
-// or a dependency that cannot be reached, 4 if another run holds the lock.
+// or a dependency that cannot be reached, 4 if another run holds the lock, and
+// 5 if `run --once` leaves something to an operator.
 package main
 
 import (
@@ -54,6 +55,8 @@ const (
 	exitDrift      = 2 // drift confirmed
 	exitIncomplete = 3 // incomplete evidence, or a dependency that cannot be reached
 	exitLocked     = 4 // another run holds the lock
+
+	exitNeedsOperator = 5 // `run --once` leaves a task or waiting buyers
 )
 
 // verdict is an error with the exit status that it leads to.

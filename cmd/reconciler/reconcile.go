@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"time"
@@ -31,6 +32,7 @@ type reconcileFlags struct {
 	noStore    bool
 	resume     bool
 	actor      string
+	file       string
 }
 
 func newReconcile(a *app) *cobra.Command {
@@ -47,6 +49,10 @@ A difference counts only if it persists after reconcile.settle. A bucket whose c
 changed in that time is marked as changing, which is not an error. Overdue reservations
 are also listed, but they are not drift and do not affect the exit status.
 
+The table shows what needs an operator, what was not checked, and the verdict. One line
+counts what is normal, such as consistent buckets and cancelled orders; --output json lists
+everything. --file writes the report to a file instead of standard output.
+
 Nothing is changed without --repair, which applies provably safe repairs. It prompts on a
 terminal and otherwise requires --yes. The report shows the state after the repairs.
 
@@ -54,11 +60,12 @@ Every run is stored. To continue a deep run after a signal or crash, use --resum
 same selection. A signal stops the run after the current page and produces a partial
 report; a second signal exits immediately.
 
-Exit status: 0 consistent, 2 drift confirmed, 3 something could not be read or settled
-(with or without drift), 4 another --deep or --repair run is in progress.`,
+Exit status: 0 consistent, 2 drift confirmed, 3 something could not be read or settled, or
+the report could not be saved (with or without drift), 4 another --deep or --repair run is
+in progress.`,
 		Example: `  reconciler reconcile
   reconciler reconcile --activity 10001 --sku 88001 --output json
-  reconciler reconcile --deep --output markdown
+  reconciler reconcile --deep --file report.html
   reconciler reconcile --deep --wait 10m
   reconciler reconcile --deep --repair --yes --max-repairs 100
   reconciler reconcile --deep --resume
@@ -80,13 +87,16 @@ Exit status: 0 consistent, 2 drift confirmed, 3 something could not be read or s
 	flags.DurationVar(&given.wait, "wait", 0, "`duration` to wait for another run of --deep or --repair")
 	settingFlag(flags, "reconcile.settle", "settle", "`pause` between rounds")
 	flags.BoolVar(&given.noStore, "no-store", false, "do not store the report in PostgreSQL or reconcile.report_dir")
+	flags.StringVar(&given.file, "file", "", "write the report to this `path`, readable only by its owner; the extension selects the format")
 	out := reportFlag(a, cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if given.listChecks {
+		if given.listChecks && given.file == "" {
 			return printChecks(cmd, out)
 		}
+
+		format, formatErr := given.format(cmd, out.format.value)
 		options := reconcile.Options{Filter: selected.filter().Selection, Checks: given.checks, Deep: given.deep, Rate: given.rate}
-		if err := errors.Join(options.Validate(), given.validate()); err != nil {
+		if err := errors.Join(options.Validate(), given.validate(), formatErr); err != nil {
 			return usageError(cmd, err)
 		}
 		loaded, err := a.settings(cmd)
@@ -96,20 +106,52 @@ Exit status: 0 consistent, 2 drift confirmed, 3 something could not be read or s
 		if !flags.Changed("rate") {
 			options.Rate = loaded.Config.Reconcile.Rate
 		}
-		report, err := a.reconcile(cmd.Context(), loaded.Config, options, given)
+
+		outcome, err := a.reconcile(cmd.Context(), loaded.Config, options, given)
 		if err != nil {
 			return err
 		}
-		if err := render.WriteInZone(a.stdout, out.format.value, a.current.Config.Language, a.zone(), report); err != nil {
-			return err
-		}
-		return reportVerdict(report)
+
+		return a.deliverReport(outcome, format, given.file)
 	}
 	return cmd
 }
 
+// format follows the extension of --file, unless --output is given.
+func (f reconcileFlags) format(cmd *cobra.Command, output string) (string, error) {
+	if f.file == "" {
+		return output, nil
+	}
+
+	return exportFormat(cmd, f.file, output)
+}
+
+// deliverReport prints the report or writes its file. A run that has not saved its report in every place that was asked
+// for is incomplete, so that a scheduler notices.
+func (a *app) deliverReport(o reconcilerun.Outcome, format, file string) error {
+	write := func(w io.Writer) error {
+		return render.WriteInZone(w, format, a.current.Config.Language, a.zone(), o.Report)
+	}
+
+	unsaved := o.NotStored
+	if file != "" {
+		unsaved = errors.Join(unsaved, reconcilerun.Atomically(file, write))
+	} else if err := write(a.stdout); err != nil {
+		return err
+	}
+
+	if unsaved != nil {
+		return &verdict{exitIncomplete, fmt.Errorf("the verdict of run %s is %s, but its report is not stored everywhere, or its tasks are not up to date. "+
+			"Fix the following, and run the command again:\n%w", o.Report.RunID, o.Report.Verdict, unsaved)}
+	}
+
+	return reportVerdict(o.Report)
+}
+
 func (f reconcileFlags) validate() error {
 	switch {
+	case f.listChecks:
+		return errors.New("--file is for a report: --list-checks prints to standard output")
 	case !f.repair && (f.yes || f.maxRepairs != 0):
 		return errors.New("--yes and --max-repairs are for --repair")
 	case f.resume && !f.deep:
@@ -125,7 +167,7 @@ func (f reconcileFlags) validate() error {
 
 // reconcile runs one reconciliation. An unreachable source gives an incomplete report, not an
 // error.
-func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Options, given reconcileFlags) (*reconcile.Report, error) {
+func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Options, given reconcileFlags) (reconcilerun.Outcome, error) {
 	c.Reconcile.Rate = o.Rate
 	orders, err := stores.OpenPostgres(ctx, c.Postgres, "reconciler reconcile")
 	if err != nil {
@@ -135,19 +177,19 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	runner := reconcilerun.NewRunner(orders, c, lockHolder(), slog.Default())
 	redis, err := stores.OpenRedis(ctx, c.Redis)
 	if isUnreachable(err) {
-		return stored(runner.Unreachable(ctx, reconcilerun.Request{Options: o, NoStore: given.noStore}, reconcile.SourceRedis, err)), nil
+		return runner.Unreachable(ctx, reconcilerun.Request{Options: o, NoStore: given.noStore}, reconcile.SourceRedis, err), nil
 	}
 	if err != nil {
-		return nil, err
+		return reconcilerun.Outcome{}, err
 	}
 	defer redis.Close()
 	switched := a.mode(orders)
 	if err := switched.Refusal(ctx); err != nil && given.repair {
-		return nil, err
+		return reconcilerun.Outcome{}, err
 	}
 	svc, err := services.New(redis.Guarded(switched.Permit), orders.Guarded(switched.Permit), services.Fixed(c))
 	if err != nil {
-		return nil, err
+		return reconcilerun.Outcome{}, err
 	}
 	progress := a.newProgress()
 	defer progress.end()
@@ -165,24 +207,16 @@ func (a *app) reconcile(ctx context.Context, c config.Config, o reconcile.Option
 	if err != nil {
 		return unreachable(reconcile.SourcePostgres, err)
 	}
-	return stored(outcome), nil
-}
-
-// stored returns the report, and warns if it could not be stored.
-func stored(o reconcilerun.Outcome) *reconcile.Report {
-	if o.NotStored != nil {
-		slog.Warn("the report is not stored, or its tasks are not up to date", "run_id", o.Report.RunID, "error", o.NotStored)
-	}
-	return o.Report
+	return outcome, nil
 }
 
 // unreachable is the report of a source that cannot be reached; other errors
 // stay errors.
-func unreachable(source string, err error) (*reconcile.Report, error) {
+func unreachable(source string, err error) (reconcilerun.Outcome, error) {
 	if isUnreachable(err) {
-		return reconcile.Unreachable(source, err), nil
+		return reconcilerun.Outcome{Report: reconcile.Unreachable(source, err)}, nil
 	}
-	return nil, err
+	return reconcilerun.Outcome{}, err
 }
 
 // lockHolder names this process for runs that wait for its lock.

@@ -19,12 +19,12 @@ import (
 func TestReconcileExitStatus(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
-	r.want(exitDone, r.scope.Tag(), "consistent: 1 scope, 0 findings, 0 incomplete")
+	r.want(exitDone, "1 bucket agrees", "consistent: 1 scope, 0 findings, 0 incomplete")
 
 	if err := r.redis.HIncrBy(t.Context(), reservation.DefaultKeyspace.Stock(r.scope), "available", 1).Err(); err != nil {
 		t.Fatal(err)
 	}
-	report := r.want(exitDrift, "invariant_broken", "initial 100 is not available 101 + reserved 0", "drift: 1 scope, 1 finding, 0 incomplete")
+	report := r.want(exitDrift, r.scope.Tag(), "invariant_broken", "initial 100 is not available 101 + reserved 0", "drift: 1 scope, 1 finding, 0 incomplete")
 	if report.Summary[reconcile.CheckInvariantBroken] != 1 {
 		t.Errorf("summary %v", report.Summary)
 	}
@@ -55,6 +55,8 @@ func TestReconcileMistakes(t *testing.T) {
 		"wait for no lock": {[]string{"--wait", "1s"}, "--wait is for --deep and --repair"},
 		"resume no store":  {[]string{"--deep", "--resume", "--no-store"}, "--no-store stores none"},
 		"negative rate":    {[]string{"--rate", "-1"}, "--rate -1 is negative"},
+		"no file format":   {[]string{"--file", "report"}, "cannot infer the format"},
+		"checks to a file": {[]string{"--list-checks", "--file", "checks.json"}, "--file is for a report"},
 		"no such format":   {[]string{"--output", "xml"}, "want table, json, jsonl, csv, markdown, html"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -190,8 +190,7 @@ func TestEveryVerdictAndEveryFormat(t *testing.T) {
 	}
 }
 
-// A run that cannot be stored prints its report, with its own exit status and
-// a warning.
+// A run that cannot be stored prints its report, and is incomplete.
 func TestReportThatCannotBeStored(t *testing.T) {
 	t.Parallel()
 	r := newReconciled(t, stacktest.Shared(t))
@@ -201,7 +200,7 @@ func TestReportThatCannotBeStored(t *testing.T) {
 	files := t.TempDir()
 	r.env = append(r.env, "RECONCILER_RECONCILE_REPORT_DIR="+files)
 	status, stdout, stderr := r.exec()
-	if status != exitDone || !strings.Contains(stdout, "consistent: 1 scope, 0 findings") || !strings.Contains(stderr, "not stored") || !strings.Contains(stderr, "permission denied") {
+	if status != exitIncomplete || !strings.Contains(stdout, "consistent: 1 scope, 0 findings") || !strings.Contains(stderr, "not stored") || !strings.Contains(stderr, "permission denied") {
 		t.Errorf("status %d, %q\n%s", status, stderr, stdout)
 	}
 	if entries, err := os.ReadDir(files); err != nil || len(entries) != 2 {
@@ -214,7 +213,7 @@ func TestReportThatCannotBeStored(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.env = append(r.env, "RECONCILER_RECONCILE_REPORT_DIR="+filepath.Join(files, "gone"))
-	if status, _, stderr := r.exec(); status != exitDone || !strings.Contains(stderr, "gone") {
+	if status, _, stderr := r.exec(); status != exitIncomplete || !strings.Contains(stderr, "gone") {
 		t.Errorf("a directory that is gone: status %d, %q", status, stderr)
 	}
 	if status, stdout, stderr := r.report("list"); status != exitDone || strings.Count(stdout, "consistent") != 1 {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -12,7 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 
 	"github.com/seckill/reconciler/internal/admin"
@@ -21,11 +19,8 @@ import (
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/daemon/systemd"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/internal/telemetry"
 	"github.com/seckill/reconciler/internal/texts/tabular"
-	"github.com/seckill/reconciler/internal/worker"
-	"github.com/seckill/reconciler/reconcile/render"
 )
 
 func newRun(a *app) *cobra.Command {
@@ -37,12 +32,16 @@ func newRun(a *app) *cobra.Command {
 is the leader, and standbys wait for the lease. SIGHUP applies the reloadable settings and
 logs those that need a restart.
 
-With --once it runs one pass of every worker, reconciles Redis with PostgreSQL, and exits:
-0 done and consistent, 2 drift confirmed, 3 evidence for a decision or the reconciliation
-could not be read, 4 another instance holds the lease.
+With --once it runs one pass of every worker, reconciles Redis with PostgreSQL, and says what
+it did, what needs an operator, and what only the daemon can check. It notifies nobody, so
+let your scheduler alert on the exit status.
 
 In observe mode (the default) or with --dry-run, it decides, counts and reports, but
-changes nothing.`,
+changes nothing.
+
+Exit status of --once: 0 done and consistent, 2 drift confirmed, 3 something could not be
+read or the report could not be saved, 4 another instance holds the lease, 5 a task needs
+an operator or buyers have waited a minute.`,
 		Example: "  reconciler run\n  reconciler run --once --dry-run --output json",
 		Args:    args(),
 	}
@@ -123,66 +122,6 @@ func openDaemon(ctx context.Context, o daemon.Options, do func(context.Context, 
 }
 
 const closeLimit = daemon.CloseLimit
-
-func runOnce(ctx context.Context, d *daemon.Daemon, out *result) error {
-	lease, err := d.Acquire(ctx)
-	if errors.Is(err, pgstore.ErrLeaseHeld) {
-		return &verdict{exitLocked, fmt.Errorf("another instance is working: %w", err)}
-	}
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() {
-		select {
-		case <-lease.Lost():
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	v := d.Once(ctx)
-	release, cancelRelease := context.WithTimeout(context.WithoutCancel(ctx), closeLimit)
-	defer cancelRelease()
-	err = lease.Release(release)
-	err = errors.Join(printVerdict(out, v), err)
-	if err != nil {
-		return err
-	}
-	if v.Incomplete {
-		return &verdict{exitIncomplete, v.Err()}
-	}
-	if v.Drift {
-		return &verdict{exitDrift, nil}
-	}
-	return nil
-}
-
-func printVerdict(out *result, v daemon.Verdict) error {
-	var rows []table.Row
-	for _, job := range v.Jobs {
-		for _, d := range job.Decisions {
-			rows = append(rows, table.Row{job.Job, worker.RowName(d.Row), string(d.Verb), d.Cause, d.Count})
-		}
-	}
-	return out.print(struct {
-		Schema int `json:"schema"`
-		daemon.Verdict
-	}{1, v}, func() error {
-		if err := out.table("nothing was due", table.Row{"WORKER", "ROW", "DOES", "CAUSE", "COUNT"}, rows); err != nil {
-			return err
-		}
-		for _, job := range v.Jobs {
-			if err := out.line("%s: %s", job.Job, orDash(schedule.Result(job.Counts).String())); err != nil {
-				return err
-			}
-		}
-		if r := v.Reconciliation; r != nil {
-			return errors.Join(out.line(""), render.WriteInZone(out.a.stdout, render.FormatTable, out.a.current.Config.Language, out.a.zone(), r))
-		}
-		return nil
-	})
-}
 
 // serve is the daemon under a service manager, or under a terminal.
 func (a *app) serve(cmd *cobra.Command, o daemon.Options) error {

@@ -72,8 +72,8 @@ handle the queued buyers. Approve again to continue an interrupted rebuild. Seve
 share that wait, and those that are selling come first.
 
 It prompts for confirmation unless you pass --yes. It only prints the plan with --dry-run,
-with the setting mode: observe, or with neither a terminal nor --yes. It is refused while
-the mode is switched to observe.
+with the setting mode: observe, or with neither a terminal nor --yes, and its last line
+then says that nothing was changed. It is refused while the mode is switched to observe.
 
 Exit status: 0 everything was applied, or the plan was only printed; 1 something failed or
 was skipped; 3 a dependency is unreachable.`,
@@ -139,12 +139,8 @@ func (a *app) approveTasks(ctx context.Context, d *daemon.Daemon, out *result, f
 	}
 	reports, actions := previewOf(plans)
 	ask := !f.yes && isTerminal(a.stdin)
-	if why := onlyPlanned(d.MayChange(ctx), f.yes || ask); why != "" {
-		err := printReports(out, reports, true)
-		if !f.dryRun { // after the plan, or a long one would hide it
-			a.sayf("nothing is carried out: %s", why)
-		}
-		return errors.Join(err, unplanned)
+	if why := onlyPlanned(f.dryRun, d.MayChange(ctx), f.yes || ask); !why.IsZero() {
+		return errors.Join(printPlans(out, reports, why), unplanned)
 	}
 	if ask && actions > 0 && !a.confirmed(ctx, plans, actions) {
 		return errors.New("nothing was carried out")
@@ -167,16 +163,34 @@ func previewOf(plans []approval.Plan) (reports []approval.Report, actions int) {
 	return reports, actions
 }
 
-// onlyPlanned returns why the plans are only printed, or "" if they are carried out.
-func onlyPlanned(observes error, agreed bool) string {
+// onlyPlanned returns why the plans are only printed. It is zero if they are carried out.
+func onlyPlanned(dryRun bool, observes error, agreed bool) texts.Text {
 	switch {
+	case dryRun:
+		return texts.Say("task.dry_run")
 	case observes != nil:
-		return observes.Error()
+		return texts.Verbatim(observes.Error())
 	case !agreed:
-		return "cannot prompt without a terminal: add --yes to apply this plan"
+		return texts.Say("task.needs_yes")
 	default:
-		return ""
+		return texts.Text{}
 	}
+}
+
+// printPlans ends with the news that nothing was changed, which a long plan would hide. Beside JSON, that line goes to
+// standard error.
+func printPlans(out *result, reports []approval.Report, why texts.Text) error {
+	if err := printReports(out, reports, true); err != nil {
+		return err
+	}
+
+	last := texts.Say("task.only_planned", "why", why).In(out.a.language())
+	if out.format.value == "json" {
+		out.a.sayf("%s", last)
+		return nil
+	}
+
+	return out.line("\n%s", last)
 }
 
 // tasksToApprove returns the task with the id, or else those that --kind and --scope select.

@@ -100,8 +100,8 @@ func TestBuyersWhoWaitInTheNextVersionGetATask(t *testing.T) {
 
 	// The task is no proof that the sale is ours, even where ours are imported unasked.
 	s.env = append(s.env, "RECONCILER_SCOPES_DISCOVER=import")
-	s.run(exitDone, "run --once")
-	s.run(exitDone, "run --once")
+	s.run(exitNeedsOperator, "run --once")
+	s.run(exitNeedsOperator, "run --once")
 	s.want(allTasks, "unregistered_scope no_order_yet open")
 	s.want(registeredSales, "phone.64 7 1")
 

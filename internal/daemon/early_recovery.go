@@ -72,17 +72,22 @@ func (d *Daemon) checkBuyers(ctx context.Context) (schedule.Result, error) {
 }
 
 // walkOnce is the walk of a single pass, whose verdict lists it only if it has changed something. What it fails to do is done when the reservation expires.
-func (d *Daemon) walkOnce(ctx context.Context) []JobVerdict {
+func (d *Daemon) walkOnce(ctx context.Context, v Verdict) Verdict {
+	began := time.Now()
 	seen, tally := d.walk.Pass(ctx)
+	v.walk = lastWalk{began, seen}
+
 	tally.Failed(d.consumerWatch.Review(ctx, seen))
 	d.recordPass(tally)
 	if tally.HasFailed() {
 		d.log.Warn("early recovery failed", "error", tally.Err())
 	}
-	if len(tally.Done) == 0 {
-		return nil
+
+	if len(tally.Done) > 0 {
+		v.Jobs = append(v.Jobs, JobVerdict{Job: JobEarlyRecovery, Counts: tally.Counts(), Rows: tally.ByRow(), Decisions: tally.Sorted()})
 	}
-	return []JobVerdict{{Job: JobEarlyRecovery, Counts: tally.Counts(), Rows: tally.ByRow(), Decisions: tally.Sorted()}}
+
+	return v
 }
 
 // hintJobs start in quick succession and so share their reads. They follow the fencer, whose poll wakes them.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -257,7 +258,7 @@ func (d *Daemon) resellingJob() schedule.Job {
 	r := d.reconciling.Reseller.For(actor, d.LogChanges(d.comparing.Redis), d.Stores.Mode.Observes)
 	result := func(ctx context.Context, out reselling.Outcome) (schedule.Result, error) {
 		d.metrics.Returned(len(out.Returned), out.Count(), out.Err == nil)
-		return schedule.Result{"returned": len(out.Returned), "waiting": out.Count()}, cmp.Or(out.Err, d.Monitor.Returned(ctx, out))
+		return resellingCounts(out), cmp.Or(out.Err, d.Monitor.Returned(ctx, out))
 	}
 	c := d.cfg.Returns
 	return schedule.Job{
@@ -265,6 +266,17 @@ func (d *Daemon) resellingJob() schedule.Job {
 		Run:       func(ctx context.Context) (schedule.Result, error) { return result(ctx, r.Pass(ctx)) },
 		RunByHand: func(ctx context.Context) (schedule.Result, error) { return result(ctx, r.Twice(ctx)) },
 	}
+}
+
+// resellingCounts names the rarer moves only in a pass that has made them.
+func resellingCounts(out reselling.Outcome) schedule.Result {
+	counts := schedule.Result{"served": out.Served, "withheld": int(out.Withheld), "restored": int(out.Restored)}
+	maps.DeleteFunc(counts, func(_ string, n int) bool { return n == 0 })
+
+	counts["returned"] = len(out.Returned)
+	counts["waiting"] = out.Count()
+
+	return counts
 }
 
 // Restoring is the log's name for the work that puts withheld units back on sale between the passes of [JobReselling], whose pause it obeys.
@@ -286,7 +298,7 @@ func (d *Daemon) returnOnce(ctx context.Context) JobVerdict {
 	ctx, cancel := context.WithTimeout(ctx, job.Limit)
 	defer cancel()
 	counts, err := job.RunByHand(ctx)
-	verdict := JobVerdict{Job: job.Name, Counts: counts, Rows: map[string]int{}, Decisions: []worker.Counted{}}
+	verdict := newJobVerdict(job.Name, counts)
 	if err != nil {
 		verdict.Error = err.Error()
 	}
@@ -342,7 +354,7 @@ func (d *Daemon) salesOnce(ctx context.Context) []JobVerdict {
 	if counts["followed"]+counts["imported"] == 0 {
 		return nil
 	}
-	return []JobVerdict{{Job: JobSales, Counts: counts, Rows: map[string]int{}, Decisions: []worker.Counted{}}}
+	return []JobVerdict{newJobVerdict(JobSales, counts)}
 }
 
 // transfers are the workers that move units between buckets.

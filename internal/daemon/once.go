@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/seckill/reconciler/fencer/earlyrecovery"
 	"github.com/seckill/reconciler/internal/repair/reconcilerun"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/reconcile"
@@ -17,6 +19,16 @@ type Verdict struct {
 	Drift      bool         `json:"drift"`      // Redis and PostgreSQL still disagree
 	// Reconciliation is the one after the workers, or nil if it failed.
 	Reconciliation *reconcile.Report `json:"reconciliation"`
+
+	Attention // zero until [Daemon.WithAttention]
+
+	walk lastWalk
+}
+
+// lastWalk is what early recovery has last seen of the buyers.
+type lastWalk struct {
+	began time.Time
+	seen  earlyrecovery.Seen
 }
 
 // JobVerdict is one worker's part of a [Verdict].
@@ -28,7 +40,12 @@ type JobVerdict struct {
 	Error     string           `json:"error,omitempty"`
 }
 
-// Once runs one pass of every worker, then a quick reconciliation, and stores the sale reports that are due. Open tasks do not affect the verdict.
+// newJobVerdict is the part of a job that decides no reservations.
+func newJobVerdict(job string, counts map[string]int) JobVerdict {
+	return JobVerdict{Job: job, Counts: counts, Rows: map[string]int{}, Decisions: []worker.Counted{}}
+}
+
+// Once runs one pass of every worker, then a quick reconciliation, and stores the sale reports that are due.
 func (d *Daemon) Once(ctx context.Context) Verdict {
 	d.dispatch.TellFirstRefusal = true
 	v := Verdict{Jobs: d.salesOnce(ctx)}
@@ -42,7 +59,7 @@ func (d *Daemon) Once(ctx context.Context) Verdict {
 		v.Jobs = append(v.Jobs, job)
 		v.Incomplete = v.Incomplete || err != nil || tally.Unknown > 0
 	}
-	v.Jobs = append(v.Jobs, d.walkOnce(ctx)...)
+	v = d.walkOnce(ctx, v)
 	d.flushAudit(ctx)
 	if err := d.sanityChecks.Review(ctx); err != nil {
 		d.log.Warn("cannot tell whether a failed control passes now; its task stays open", "error", err)
@@ -72,7 +89,7 @@ func (d *Daemon) compareOnce(ctx context.Context) (reconcilerun.Outcome, error) 
 
 // with adds the result of the reconciliation.
 func (v Verdict) with(out reconcilerun.Outcome, err error) Verdict {
-	job := JobVerdict{Job: JobReconcileQuick, Counts: map[string]int{}, Rows: map[string]int{}, Decisions: []worker.Counted{}}
+	job := newJobVerdict(JobReconcileQuick, map[string]int{})
 	if err == nil {
 		v.Reconciliation, job.Counts = out.Report, counted(out)
 		v.Drift = out.Report.Drift()

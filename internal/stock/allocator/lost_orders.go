@@ -87,7 +87,7 @@ func (al *Allocator) serveFull(ctx context.Context, versions []reservation.Versi
 		}
 	}
 
-	_ = al.Serve(ctx, versions)
+	_, _ = al.Serve(ctx, versions)
 }
 
 // noteLostOrders is only a head start on the reconciliation, which meets and reports whatever fails here.

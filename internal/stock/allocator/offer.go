@@ -250,26 +250,31 @@ func (al *Allocator) inNoOtherBucket(ctx context.Context, lacking []reservation.
 	return slices.DeleteFunc(refs, func(r reservation.Ref) bool { return there[r.ID] }), nil
 }
 
-// Serve gives the noted orders of the versions the units that are available.
-func (al *Allocator) Serve(ctx context.Context, versions []reservation.VersionID) error {
+// Serve gives the noted orders of the versions the units that are available, and counts the orders that got one.
+func (al *Allocator) Serve(ctx context.Context, versions []reservation.VersionID) (served int, _ error) {
 	owed, err := al.postgres.Owed(ctx, versions)
 	maps.DeleteFunc(owed, func(_ reservation.VersionID, o pgstore.Owed) bool { return len(o.Orders) == 0 })
 	if err != nil || len(owed) == 0 {
-		return err
+		return 0, err
 	}
+
 	versions = slices.Collect(maps.Keys(owed))
 	queues, err := al.readQueues(ctx, versions)
 	if err != nil {
-		return err
+		return 0, err
 	}
+
 	for _, q := range queues {
-		err = errors.Join(err, al.serve(ctx, q))
+		orders, serveErr := al.serve(ctx, q)
+		served += orders
+		err = errors.Join(err, serveErr)
 	}
+
 	_, afterErr := al.readQueues(ctx, versions) // forgets those that were served
-	return errors.Join(err, afterErr)
+	return served, errors.Join(err, afterErr)
 }
 
-func (al *Allocator) serve(ctx context.Context, q *queue) (err error) {
+func (al *Allocator) serve(ctx context.Context, q *queue) (served int, err error) {
 	var requests []reservation.RestoreRequest
 	for _, t := range q.takers {
 		if t.isOrder() {
@@ -286,17 +291,19 @@ func (al *Allocator) serve(ctx context.Context, q *queue) (err error) {
 			short[requests[i].Scope]++
 		case !reply.Done: // damaged data, which the reconciliation reports
 			refused = append(refused, requests[i].Ref)
+		default:
+			served++
 		}
 	}
 	if len(refused) > 0 {
 		err = errors.Join(err, al.postgres.ForgetOrdersWithoutUnit(ctx, nil, refused, al.actor))
 	}
 	if !al.fillsDeficit() || q.version.Count == 1 {
-		return err
+		return served, err
 	}
 	for scope, units := range short {
 		_, fillErr := al.Filler().FillDeficit(ctx, scope, units)
 		err = errors.Join(err, fillErr)
 	}
-	return err
+	return served, err
 }

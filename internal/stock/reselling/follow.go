@@ -224,6 +224,8 @@ func (s *sweep) follow(ctx context.Context, v *version, r *allocator.Reading, mo
 	switch {
 	case err == nil:
 		s.noteMove(v, -move.Withhold)
+		s.out.Withheld += move.Withhold
+		s.out.Restored += move.Restore
 	case allocator.Refused(err) && !errors.Is(err, pgstore.ErrCorrectedMeanwhile): // the next sweep would do no better
 		delete(s.stillGaps, v.VersionID)
 	}

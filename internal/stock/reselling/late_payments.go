@@ -43,7 +43,14 @@ func (s *sweep) serveLatePayments(ctx context.Context, versions []*version) erro
 		return err // the next pass finds them again
 	}
 	s.cancelledLines = now
-	return s.alloc.Serve(ctx, idsOfVersions(versions))
+	return s.serveWaitingOrders(ctx, versions)
+}
+
+func (s *sweep) serveWaitingOrders(ctx context.Context, versions []*version) error {
+	served, err := s.alloc.Serve(ctx, idsOfVersions(versions))
+	s.out.Served += served
+
+	return err
 }
 
 // paidUnwatched covers the versions that the last pass did not watch, as after a restart. It lists their orders whose

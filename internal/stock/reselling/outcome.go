@@ -49,6 +49,19 @@ type Outcome struct {
 	Returned []reservation.Ref
 	Waiting  []Wait
 	Err      error
+
+	Served             int   // orders that waited for a unit, and got an available one
+	Withheld, Restored int64 // units
+}
+
+// addChanges adds what another sweep has changed.
+func (o Outcome) addChanges(other Outcome) Outcome {
+	o.Returned = slices.Concat(o.Returned, other.Returned)
+	o.Served += other.Served
+	o.Withheld += other.Withheld
+	o.Restored += other.Restored
+
+	return o
 }
 
 // Count returns how many orders wait for one of the reasons, or for any if none is given.

@@ -168,9 +168,7 @@ func (r *Reseller) twice(ctx context.Context, only map[reservation.Ref]bool) Out
 
 	var out Outcome
 	sweepAgain := func() {
-		earlier := out.Returned
-		out = r.sweep(ctx, &sweep{only: only, byHand: true}).out
-		out.Returned = append(out.Returned, earlier...)
+		out = r.sweep(ctx, &sweep{only: only, byHand: true}).out.addChanges(out)
 	}
 
 	sweepAgain()

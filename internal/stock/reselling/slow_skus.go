@@ -101,7 +101,7 @@ func (r *Reseller) passIsolated(ctx context.Context, isolated []*Reseller, out O
 			result = own.passUnlessResting(ctx)
 		}
 
-		out.Returned = slices.Concat(out.Returned, result.Returned)
+		out = out.addChanges(result)
 		out.Waiting = slices.Concat(out.Waiting, result.Waiting)
 		out.Err = cmp.Or(out.Err, result.Err)
 

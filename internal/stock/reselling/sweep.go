@@ -77,7 +77,7 @@ func (s *sweep) run(ctx context.Context) {
 	case s.whole && s.resells:
 		s.fail(s.serveLatePayments(ctx, versions))
 	case s.whole && len(s.awaited) > 0:
-		s.fail(s.alloc.Serve(ctx, idsOfVersions(versions)))
+		s.fail(s.serveWaitingOrders(ctx, versions))
 	}
 	if s.whole {
 		s.fail(s.reviewStocks(ctx, slices.DeleteFunc(slices.Clone(versions), func(v *version) bool { return !v.sells() })))
