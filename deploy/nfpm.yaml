@@ -25,6 +25,7 @@ contents:
   - {src: "dist/stage/reconciler-demo", dst: /usr/bin/reconciler-demo, file_info: {mode: 0755}}
   - {src: deploy/systemd/reconciler.service, dst: /lib/systemd/system/reconciler.service, file_info: {mode: 0644}}
   - {src: "deploy/systemd/reconciler@.service", dst: "/lib/systemd/system/reconciler@.service", file_info: {mode: 0644}}
+  - {src: "deploy/systemd/reconciler@once.timer", dst: "/lib/systemd/system/reconciler@once.timer", file_info: {mode: 0644}}
   - {src: deploy/systemd/reconciler-gateway.service, dst: /lib/systemd/system/reconciler-gateway.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/reconciler-consumer.service, dst: /lib/systemd/system/reconciler-consumer.service, file_info: {mode: 0644}}
   - {src: deploy/systemd/sysusers.conf, dst: /usr/lib/sysusers.d/reconciler.conf, file_info: {mode: 0644}}

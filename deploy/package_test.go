@@ -235,7 +235,7 @@ func install(m *machine, _ *site) {
 	if got := m.run("stat", "--format", "%U:%G %a", "/etc/reconciler/config.yaml"); got != "root:reconciler 640\n" {
 		m.t.Errorf("config.yaml is %s", got)
 	}
-	for _, name := range []string{"reconciler", "reconciler-gateway", "reconciler-consumer"} {
+	for _, name := range []string{"reconciler", "reconciler-gateway", "reconciler-consumer", "reconciler@once.timer"} {
 		enabled, _ := m.try("systemctl", "is-enabled", name)
 		if active, _ := m.try("systemctl", "is-active", name); enabled+active != "disabled\ninactive\n" {
 			m.t.Errorf("%s is %q and %q after the installation", name, enabled, active)
@@ -253,7 +253,7 @@ func install(m *machine, _ *site) {
 // 10 or less.
 func checkUnits(m *machine, _ *site) {
 	out := m.run("systemd-analyze", "verify", "--man=no", "/lib/systemd/system/reconciler.service", "/lib/systemd/system/reconciler@quick.service",
-		"/lib/systemd/system/reconciler-gateway.service", "/lib/systemd/system/reconciler-consumer.service")
+		"/lib/systemd/system/reconciler-gateway.service", "/lib/systemd/system/reconciler-consumer.service", "/lib/systemd/system/reconciler@once.timer")
 	if out != "" {
 		m.t.Errorf("systemd-analyze verify: %s", out) // its exit status is 0 even with unknown settings
 	}

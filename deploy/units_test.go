@@ -277,3 +277,17 @@ func interpolate(text string, values map[string]string) string {
 		return fallback
 	})
 }
+
+// The timer is for shops without the daemon, so the package ships it and never enables it.
+func TestTheTimerIsShippedDisabled(t *testing.T) {
+	const timer = "reconciler@once.timer"
+	if got := value(t, unit(t, timer)["[Install]"], "WantedBy"); got != "timers.target" {
+		t.Errorf("it is wanted by %s", got)
+	}
+
+	for file, mentions := range map[string]int{"nfpm.yaml": 2, "debian/postinst": 0, "debian/prerm": 2} {
+		if text, err := os.ReadFile(file); err != nil || strings.Count(string(text), timer) != mentions {
+			t.Errorf("%s does not name the timer %d times: %v", file, mentions, err)
+		}
+	}
+}
