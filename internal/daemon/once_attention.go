@@ -31,7 +31,7 @@ type OpenTask struct {
 	Title texts.Text `json:"title"`
 }
 
-// The values of [Attention].Unchecked. The jobs [JobImpact] and [JobProbe] measure them, over several passes.
+// The values of [Attention].Unchecked. A daemon measures them over several passes.
 const (
 	UncheckedUnsoldUnits = "unsold_units"
 	UncheckedRejections  = "rejections"
