@@ -257,7 +257,8 @@ func inTurns(groups [][]*Finding) (findings []*Finding) {
 }
 
 func (f *Finding) skip(why string) {
-	f.Repair.State, f.Repair.Detail = RepairStateNone, skippedPrefix+why
+	f.Repair.State = RepairStateNone
+	f.Repair.Detail = skippedPrefix + why
 }
 
 const skippedPrefix = "skipped: "

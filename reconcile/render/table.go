@@ -87,7 +87,8 @@ func WriteBrief(w io.Writer, language string, width int, r *reconcile.Report) er
 	t := tallyOf(r)
 	t.language = texts.Language(language)
 	sheet := &tabular.Sheet{Language: t.language, Width: width}
-	if addScopes(sheet, r, r.Scopes); len(r.Scopes) == 0 {
+	addScopes(sheet, r, r.Scopes)
+	if len(r.Scopes) == 0 {
 		sheet.Line(texts.Say("report.unread"))
 	}
 	addList(sheet, table.Row{"SEVERITY", "CHECK", "SUBJECT", "FINDING"}, settingsLast(r.Findings), func(f reconcile.Finding) table.Row {

@@ -453,7 +453,8 @@ func (f *facts) openTasks() (all []Problem) {
 		if taskkind.Of(t.Kind).AboutVersion {
 			p.risk = f.riskOfAllocation(places[p.version])
 		}
-		if p.routine = t.Routine; !t.ReportsFault() {
+		p.routine = t.Routine
+		if !t.ReportsFault() {
 			p.rank = rankRest
 			p.notifies = map[bool]urgency{true: once, false: silent}[t.Notifies()]
 		}
