@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/repair/rebuild"
 	"github.com/seckill/reconciler/internal/worker"
 )
 
@@ -16,7 +17,7 @@ func TestARebuildSaysAtOnceThatNoConsumerIsOnline(t *testing.T) {
 
 	s := newShop(t)
 	s.lose(s.create("sku", 1)...)
-	s.Patience = time.Hour
+	s.Patience = time.Millisecond
 
 	wantWarning := func(g worker.Group, want string) {
 		t.Helper()
@@ -44,5 +45,29 @@ func TestARebuildSaysAtOnceThatNoConsumerIsOnline(t *testing.T) {
 
 	if !plan.Complete() || !strings.Contains(fmt.Sprint(plan.Notes), "No consumer") {
 		t.Errorf("without a backlog: %s %v", plan.Summary(), plan.Notes)
+	}
+}
+
+func TestARebuildWaitsForAConsumerThatTheBrokersDoNotList(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	s.lose(s.create("sku", 1)...)
+	s.Patience = time.Hour
+
+	g := worker.Group{Name: "g", Lag: 2, OldestMS: 1}
+	s.backlog = func() worker.Group { return g }
+	s.Progress = func(p rebuild.Progress) {
+		if strings.Contains(p.Detail.EN, "No consumer of group `g` is online") {
+			g.Lag--
+			g.Passed++
+		}
+	}
+
+	plan, err := s.Run(s.ctx, s.activity, "ann", "lost")
+	s.must(err)
+
+	if !plan.Complete() || g.Lag != 0 {
+		t.Errorf("%s, with a backlog of %d", plan.Summary(), g.Lag)
 	}
 }

@@ -38,7 +38,8 @@ type wait struct {
 	settling   bool      // it is in stage 2
 	ignoredLag int64     // the backlog that [Overrides].IgnoreBacklog has skipped
 
-	group worker.Group // as last read
+	group     worker.Group // as last read
+	idleSince time.Time    // since when it has had no member, and the same offsets
 }
 
 // newWait starts a wait. It returns nil if no bucket lacks its keys, as when an earlier attempt has waited and created them.
@@ -139,7 +140,8 @@ func (w *wait) poll(ctx context.Context) (time.Duration, error) {
 // drained reports whether the consumer group has passed the messages from before the loss. Later ones do not count,
 // because other sales may share the topic.
 func (w *wait) drained(ctx context.Context) (bool, error) {
-	w.group = w.consumers.Backlog(ctx, w.plan.ActivityID)
+	w.readGroup(ctx)
+
 	command := Overrides{IgnoreBacklog: true, DiscardKeys: w.DiscardKeys}.command(w.plan.ActivityID)
 
 	switch g := w.group; {
@@ -152,13 +154,25 @@ func (w *wait) drained(ctx context.Context) (bool, error) {
 	case w.IgnoreBacklog:
 		w.ignoredLag = g.Lag
 		return true, nil
-	case g.Empty():
+	case g.Empty() && (time.Since(w.idleSince) >= worker.CommitsWithin || time.Now().After(w.until)):
 		return false, &RefusedError{texts.Say("rebuild.unconsumed", "n", g.Lag, "group", g.Name, "command", command)}
+	case g.Empty(): // its consumer may be restarting, or read in a way that the brokers do not list
+		w.report(Wait, texts.Say("consumer.unconsumed", "what", texts.Say("wait.offline", "group", g.Name), "lag", g.Lag))
+		return false, nil
 	case time.Now().After(w.until):
 		return false, &RefusedError{texts.Say("rebuild.backlog", "n", g.Lag, "group", g.Name, "command", command)}
 	default:
 		w.report(Wait, texts.Say("rebuild.queued", "n", g.Lag))
 		return false, nil
+	}
+}
+
+func (w *wait) readGroup(ctx context.Context) {
+	last := w.group
+	w.group = w.consumers.Backlog(ctx, w.plan.ActivityID)
+
+	if w.idleSince.IsZero() || !last.Empty() || last.Passed != w.group.Passed {
+		w.idleSince = time.Now()
 	}
 }
 
