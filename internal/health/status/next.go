@@ -184,7 +184,9 @@ func when(e Explanation, job string, every time.Duration) (texts.Text, time.Time
 		}
 		return texts.Say("next.unindexed"), time.Time{}
 	}
-	text, at := texts.Say("next.soon", "time", duration(every.Milliseconds())), max(due, now)
+
+	text := texts.Say("next.soon", "time", duration(every.Milliseconds()))
+	at := max(due, now)
 	if due > now {
 		text = texts.Say("next.later", "due", duration(due-now))
 	}

@@ -64,7 +64,8 @@ func (i *Inspector) explain(ctx context.Context, id string, where []candidate, n
 	if !found {
 		member.ID, member.Missing = id, true
 		i.readHistory(ctx, &e)
-		e.Story, e.Next = i.story(e, member), now.next(e, i.Config)
+		e.Story = i.story(e, member)
+		e.Next = now.next(e, i.Config)
 		return e
 	}
 
@@ -77,7 +78,8 @@ func (i *Inspector) explain(ctx context.Context, id string, where []candidate, n
 	i.readHistory(ctx, &e)
 	e.PaidLate = member.Missing && hasActiveOrder(e.Record) && !e.history.ReturnedAt.IsZero()
 
-	e.Story, e.Next = i.story(e, member), now.next(e, i.Config)
+	e.Story = i.story(e, member)
+	e.Next = now.next(e, i.Config)
 	e.addWaitReason(func() worker.Group { return i.consumerGroup(ctx, e.Scope.ActivityID) })
 	return e
 }

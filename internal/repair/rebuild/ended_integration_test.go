@@ -150,7 +150,8 @@ func TestADrainedSaleOutlivesRedisAndItsRebuild(t *testing.T) {
 
 	s := newShop(t)
 	b := s.create("tee", 1)[0]
-	sold, refused := s.sell(b, 4), s.refuse(b)
+	sold := s.sell(b, 4)
+	refused := s.refuse(b)
 	s.cancel(sold[0])
 	s.end(b)
 	s.storeReports()
@@ -245,7 +246,9 @@ func TestOnlyBuyersWhomALossMayConcernAreToldOfIt(t *testing.T) {
 	other := s.create("tee", 1)[0]
 	s.activity = lostIn
 
-	winner, cancelled, elsewhereBefore := s.sell(b, 1)[0], s.sell(b, 1)[0], s.sell(other, 1)[0]
+	winner := s.sell(b, 1)[0]
+	cancelled := s.sell(b, 1)[0]
+	elsewhereBefore := s.sell(other, 1)[0]
 	s.cancel(cancelled)
 	s.lose(b)
 	s.rebuild(rebuild.Rebuilt)
