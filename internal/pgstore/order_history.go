@@ -25,15 +25,14 @@ func (s SaleReports) OrderHistory(ctx context.Context, ref reservation.Ref) (h O
 
 	var returnedAt, revivedAt *time.Time
 
+	// The condition on the activity selects an index, which only an order that was returned needs.
 	err = s.pool.QueryRow(ctx, `
-		WITH entries AS (
-			SELECT action, at FROM seckill.audit_log WHERE scope = $1 AND (
-				action IN ('return', 'order_lacks_unit', 'order_got_unit') AND detail -> 'reservations' ? $2 OR subject = $2 AND `+restoredByRepair+`)
-		)
-		SELECT returned.at, (SELECT min(at) FROM entries WHERE at > returned.at),
+		SELECT returned.at,
+		       (SELECT min(at) FROM seckill.audit_log WHERE `+auditActivity+` = left($3, 128) AND at > returned.at AND scope = $1 AND (
+		            action IN ('order_lacks_unit', 'order_got_unit') AND detail -> 'reservations' ? $2 OR subject = $2 AND `+restoredByRepair+`)),
 		       (SELECT bool_or(`+paid+`) FROM seckill.order_evidence WHERE reservation_id = $2 AND active)
-		FROM (SELECT max(at) AS at FROM entries WHERE action = 'return') AS returned`,
-		ref.Scope.Tag(), ref.ID).Scan(&returnedAt, &revivedAt, &h.Paid)
+		FROM (SELECT max(at) AS at FROM seckill.audit_log WHERE action = 'return' AND scope = $1 AND detail -> 'reservations' ? $2) AS returned`,
+		ref.Scope.Tag(), ref.ID, ref.Scope.ActivityID).Scan(&returnedAt, &revivedAt, &h.Paid)
 
 	h.ReturnedAt = moment(returnedAt)
 	h.RevivedAt = moment(revivedAt)
