@@ -153,6 +153,22 @@ func TestPurgeTasks(t *testing.T) {
 	}
 }
 
+func TestPurgeKeepsTheDismissalOfAShopsReason(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	exec(t, connect(t, db.url), `
+		INSERT INTO seckill.manual_task (kind, cause, count, state, detail, decided_at)
+		SELECT kind, 'c', 1, state, detail, now() - interval '40 days'
+		FROM unnest('{all_rejected,k}'::text[]) AS kind, unnest('{rejected,resolved}'::text[]) AS state, unnest(ARRAY['', 'not_a_member']) AS detail`)
+
+	purged(t, db, pgstore.PurgeTasks, month, 1)
+
+	want := []string{"all_rejected rejected not_a_member"}
+	if diff := cmp.Diff(want, rows(t, db.url, `SELECT concat_ws(' ', kind, state, detail) FROM seckill.manual_task`)); diff != "" {
+		t.Errorf("left are (-want +got):\n%s", diff)
+	}
+}
+
 // Old reports are deleted with their findings. Three kinds stay: the newest finished run of each mode and selection, a
 // run whose findings a later one refers to, and a run that is still under way.
 func TestPurgeReports(t *testing.T) {

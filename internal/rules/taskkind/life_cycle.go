@@ -55,7 +55,7 @@ const (
 	PermanentIfRejected
 	// PermanentIfResolved: for its scope. This overrules a halt, which cannot be rejected.
 	PermanentIfResolved
-	// OfReason: if it is rejected, the detector disregards the shop's reason in every activity, until the task is purged.
+	// OfReason: if it is rejected, the detector disregards the shop's reason in every activity, and no purge deletes the task.
 	OfReason
 	// Refused: no operator can resolve or reject it.
 	Refused
