@@ -207,6 +207,32 @@ func TestADrainedSaleOutlivesRedisAndItsRebuild(t *testing.T) {
 	}
 }
 
+func TestClosingARebuiltDrainedSaleChangesNoReport(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t)
+	b := s.create("tee", 1)[0]
+	s.cancel(s.sell(b, 4)[0])
+	s.refuse(b)
+	s.end(b)
+	s.storeReports()
+
+	figures, verdict, doubts := s.finances()
+
+	s.loseQuietly(b)
+	s.rebuild(rebuild.Rebuilt)
+	s.close(b)
+
+	for range 2 {
+		f, v, d := s.finances()
+		if diff := cmp.Diff(figures, f); diff != "" || v != verdict || d != doubts {
+			t.Errorf("%s, %s; before: %s, %s\n%s", v, d, verdict, doubts, diff)
+		}
+
+		s.storeReports()
+	}
+}
+
 func TestALatePaymentThatOversellsALostDrainedSaleIsReported(t *testing.T) {
 	t.Parallel()
 

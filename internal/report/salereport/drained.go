@@ -40,13 +40,25 @@ func (v *version) unclosed() []pgstore.RegisteredScope {
 	return only(v.buckets, func(b pgstore.RegisteredScope) bool { return b.State != reservation.ScopeClosed })
 }
 
-// drainedAt is when the ended version drained. It is zero if it has not, or is closed.
-func (v *version) drainedAt() time.Time {
-	if unclosed := v.unclosed(); len(unclosed) > 0 {
-		return unclosed[0].DrainedAt
+// drainedAt is when the version drained. It is zero if it has not, or was rolled, which changes its units.
+// Closing it changes nothing, but a bucket that was closed during the sale may have drained long before the others.
+func (v *version) drainedAt() (last time.Time) {
+	buckets := v.unclosed()
+	if len(buckets) == 0 && v.buckets[0].Successor == 0 {
+		buckets = v.buckets
 	}
 
-	return time.Time{}
+	for _, b := range buckets {
+		if b.DrainedAt.IsZero() {
+			return time.Time{}
+		}
+
+		if b.DrainedAt.After(last) {
+			last = b.DrainedAt
+		}
+	}
+
+	return last
 }
 
 func (v *version) mayBeDrained() bool {

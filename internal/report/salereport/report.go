@@ -10,7 +10,7 @@
 //     restored from their orders, the report warns of the loss (reservations_restored).
 //   - A version that Redis lost before its report was stored, as can happen within 30 seconds of a roll, has unknown totals
 //     of rejections and releases. They are listed by reason if their claims name the version.
-//   - A rebuild of a drained sale changes nothing in its report, until the sale is extended or its stock adjusted.
+//   - A rebuild of a drained sale changes nothing in its report, until it is extended or rolled, or its stock adjusted.
 //   - After any other rebuild, a report that was stored after the sale keeps the figures that only Redis knew. Otherwise the units
 //     put back, the resends and the requests turned away are unknown.
 //   - Without a claim's own time, a wait ends at the view's created_at if [figures.OrderClock] believes that. It can miss a
