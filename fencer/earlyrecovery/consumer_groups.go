@@ -18,7 +18,7 @@ type Consumers interface {
 }
 
 const (
-	idleReading = 30 * time.Second // how often the groups are read while nobody waits
+	idleReading = 30 * time.Second // how often the groups are read while nobody waits, and all sales are over
 	rateWindow  = time.Minute      // over which a group's speed is measured
 )
 

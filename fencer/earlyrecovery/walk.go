@@ -24,6 +24,8 @@ type Walk struct {
 	Consumers Consumers // nil: every message is searched for
 	Settler   Settler
 	Sender    Sender
+	// SalesAreOver reports whether every sale has ended. nil: they have.
+	SalesAreOver func(ctx context.Context) bool
 	// NewestAnswered tells when the newest answered reservation of each recently active bucket was made, in Redis's time.
 	NewestAnswered func(ctx context.Context) (map[reservation.Scope]int64, error)
 
@@ -59,13 +61,23 @@ func (w *Walk) Pass(ctx context.Context) (Seen, *worker.Tally) {
 		r = w.walk(ctx, scopes, tally)
 	}
 
-	w.groups.refresh(ctx, w.Consumers, idleReading)
+	w.groups.refresh(ctx, w.Consumers, w.readingKept(ctx))
 
 	if w.Tasks != nil && !worker.Finish(ctx, w.Tasks, r.missing) {
 		tally.Failed(r.missing.Err())
 	}
 
 	return w.sumUp(r), tally
+}
+
+// readingKept is how long a reading of the groups serves. While a sale needs them, each walk reads them, so that an
+// incident starts when a group empties, and not when its first buyer has waited.
+func (w *Walk) readingKept(ctx context.Context) time.Duration {
+	if w.SalesAreOver == nil || w.SalesAreOver(ctx) {
+		return idleReading
+	}
+
+	return worker.WalkEvery / 2
 }
 
 // round is one walk through the undecided reservations.

@@ -35,15 +35,52 @@ func (c *Console) recentIncidents(r *http.Request, scopes []pgstore.RegisteredSc
 	now := time.Now()
 	incidents, err := c.Daemon.Postgres.IncidentsSince(ctx, now.Add(-incidentsWithin))
 	list.Err = err
+	joined := joinAbsences(incidents)
 	if r.FormValue("incidents") == "" {
-		incidents, list.More = firstN(incidents, overviewIncidents)
+		joined, list.More = firstN(joined, overviewIncidents)
 	}
 
-	for _, i := range incidents {
-		list.Rows = append(list.Rows, incidentRow{i.StartedAt, timeline.Summary(i, now), activitiesHitBy(i, scopes)})
+	for _, records := range joined {
+		list.Rows = append(list.Rows, rowOfIncident(records, scopes, now))
 	}
 
 	return list
+}
+
+// joinAbsences puts together the records that one absence of a consumer group has in several activities.
+func joinAbsences(sorted []pgstore.Incident) (joined [][]pgstore.Incident) {
+	for i, one := range sorted {
+		if i > 0 && one.Problem == pgstore.ConsumerAbsent && sorted[i-1].Problem == one.Problem && sorted[i-1].StartedAt.Equal(one.StartedAt) {
+			joined[len(joined)-1] = append(joined[len(joined)-1], one)
+		} else {
+			joined = append(joined, []pgstore.Incident{one})
+		}
+	}
+
+	return joined
+}
+
+// rowOfIncident takes the records of one incident. Of several, it names the first activities with their buyers.
+func rowOfIncident(records []pgstore.Incident, scopes []pgstore.RegisteredScope, now time.Time) incidentRow {
+	whole := slices.MaxFunc(records, func(a, b pgstore.Incident) int { return a.SeenAt.Compare(b.SeenAt) })
+	named, more := firstN(records, namedActivities)
+
+	var activities []string
+	var titles []texts.Text
+
+	for _, i := range named {
+		activities = append(activities, activitiesHitBy(i, scopes)...)
+		titles = append(titles, texts.Say("timeline.in_activity", "title", i.Title, "activity", i.ActivityID))
+	}
+
+	if more > 0 {
+		titles = append(titles, texts.Say("timeline.more_activities", "n", more))
+	}
+	if len(records) > 1 {
+		whole.Title = texts.Clauses(titles...)
+	}
+
+	return incidentRow{whole.StartedAt, timeline.Summary(whole, now), activities}
 }
 
 // activitiesHitBy returns the first activities that have a page, and that an incident concerns. One that concerns all is

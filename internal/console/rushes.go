@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/texts/chart"
 )
 
@@ -37,6 +38,15 @@ func rushesOf(times []time.Time, whole chart.Period) (rushes []chart.Period) {
 		rest = slices.Delete(rest, from, to)
 	}
 	return rushes
+}
+
+// withoutCatchUps leaves out the orders that a consumer made when it came back. Their burst shows no rush of buyers.
+func withoutCatchUps(times []time.Time, absences []pgstore.Incident) []time.Time {
+	return slices.DeleteFunc(slices.Clone(times), func(at time.Time) bool {
+		return slices.ContainsFunc(absences, func(i pgstore.Incident) bool {
+			return at.After(i.StartedAt) && !at.After(i.SeenAt.Add(time.Second)) // the shop's order time may be rounded
+		})
+	})
 }
 
 // peakRate is the orders per second in the busiest [peakWindow].

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/texts/chart"
 )
 
@@ -41,5 +42,24 @@ func TestRushes(t *testing.T) {
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestTheOrdersOfAReturningConsumerAreNoRush(t *testing.T) {
+	t.Parallel()
+
+	start := time.Date(2026, 11, 11, 20, 0, 0, 0, time.UTC)
+	absence := pgstore.Incident{StartedAt: start.Add(time.Minute), SeenAt: start.Add(3*time.Minute + time.Second)}
+
+	var times []time.Time
+	for _, burstAt := range []time.Duration{0, 3 * time.Minute} {
+		for i := range 120 {
+			times = append(times, start.Add(burstAt+time.Duration(i)*time.Millisecond))
+		}
+	}
+
+	rushes := rushesOf(withoutCatchUps(times, []pgstore.Incident{absence}), chart.Period{From: start, To: start.Add(time.Hour)})
+	if len(rushes) != 1 || !rushes[0].From.Equal(start) {
+		t.Errorf("want only the opening: %v", rushes)
 	}
 }

@@ -88,7 +88,7 @@ func timelineOf(story timeline.Activity, shown activityRow, query url.Values, wo
 	}
 	whole := campaignPeriod(times, story.Events, shown)
 	var shaded []chart.Period
-	if rushes := rushesOf(times, padded(whole)); len(rushes) > 0 {
+	if rushes := rushesOf(withoutCatchUps(times, story.Absences), padded(whole)); len(rushes) > 0 {
 		var rush chart.Period
 		rush, t.Rushes = chooseRush(rushes, activityPath(shown.ActivityID), maps.Clone(query))
 		t.Rush, shaded = draw("chart-rush", words.must("rush"), rush), []chart.Period{padded(rush)}

@@ -23,8 +23,11 @@ const (
 // WaitingBuyers is the prefix of [Incident].Problem if buyers wait for their orders. The cause follows it.
 const WaitingBuyers = "buyers_"
 
-// Incident is a problem that notified operators and had no task. Its times are those of the daemon's clock, because
-// PostgreSQL may have been down.
+// ConsumerAbsent is the [Incident].Problem of a consumer group without members. Its activities share its start.
+const ConsumerAbsent = WaitingBuyers + "no_consumer"
+
+// Incident is a problem that had no task, and that notified operators or kept buyers waiting.
+// Its times are those of the daemon's clock, because PostgreSQL may have been down.
 type Incident struct {
 	Problem      string
 	ActivityID   string // empty if it concerns all

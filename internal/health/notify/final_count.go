@@ -26,24 +26,26 @@ const (
 
 // finalCount is the incidents that one poll has found to be over.
 type finalCount struct {
-	over   []episode
-	listed map[string]bool // the activities whose waiting buyers have an incident of their own
+	over     []episode
+	absences []*absence
+	listed   map[string]bool // the activities whose waiting buyers have an incident of their own
 }
 
 func (h *history) noteOver(e *episode) {
-	if e.fired && (e.outage || e.worst.Queued) && len(h.over) < maxUnsaved {
+	if e.fired && e.Problem != pgstore.ConsumerAbsent && (e.outage || e.worst.Queued) && len(h.over) < maxUnsaved {
 		h.over = append(h.over, *e)
 	}
 }
 
 // handOver passes on the incidents that are over. It waits until they are stored, so that the final figures come last.
 func (h *history) handOver(counts chan<- finalCount) {
-	if len(h.over) == 0 || len(h.unsaved) > 0 {
+	if len(h.over)+len(h.absencesOver) == 0 || len(h.unsaved) > 0 {
 		return
 	}
 
-	count := finalCount{over: h.over, listed: map[string]bool{}}
+	count := finalCount{over: h.over, absences: h.absencesOver, listed: map[string]bool{}}
 	h.over = nil
+	h.absencesOver = nil
 
 	for _, e := range count.over {
 		count.listed[e.ActivityID] = true
@@ -79,9 +81,15 @@ func (c *Notifier) recordFinalCount(ctx context.Context, count finalCount) error
 	ctx, cancel := context.WithTimeout(ctx, finalCountTimeout)
 	defer cancel()
 
-	first := slices.MinFunc(count.over, func(a, b episode) int { return a.StartedAt.Compare(b.StartedAt) })
+	var starts []time.Time
+	for _, e := range count.over {
+		starts = append(starts, e.StartedAt)
+	}
+	for _, a := range count.absences {
+		starts = append(starts, a.start())
+	}
 
-	waits, err := c.o.EndedWaits(ctx, first.StartedAt)
+	waits, err := c.o.EndedWaits(ctx, slices.MinFunc(starts, time.Time.Compare))
 	if err != nil {
 		return err
 	}
@@ -96,6 +104,10 @@ func (c *Notifier) recordFinalCount(ctx context.Context, count finalCount) error
 // incidents returns the incidents with their final figures. An activity that shares a route with one gets its own, if
 // its buyers waited longer than is usual, but not long enough for the polls.
 func (f finalCount) incidents(waits []status.EndedWait, routeOf func(activityID string) int) (all []pgstore.Incident) {
+	for _, a := range f.absences {
+		all = append(all, a.incidents(waits, routeOf)...)
+	}
+
 	for _, e := range f.over {
 		byActivity := e.waitsDuring(waits)
 
@@ -122,13 +134,15 @@ func (e *episode) waitsDuring(waits []status.EndedWait) map[string][]status.Ende
 	byActivity := map[string][]status.EndedWait{}
 
 	for _, w := range waits {
-		if w.Until.Sub(w.From) >= noticeableWait && w.Until.After(e.StartedAt) && w.From.Before(e.SeenAt) {
+		if isNoticeable(w) && w.Until.After(e.StartedAt) && w.From.Before(e.SeenAt) {
 			byActivity[w.ActivityID] = append(byActivity[w.ActivityID], w)
 		}
 	}
 
 	return byActivity
 }
+
+func isNoticeable(w status.EndedWait) bool { return w.Until.Sub(w.From) >= noticeableWait }
 
 // inActivityOf returns the episode as other buyers met it. They are of one activity.
 func (e *episode) inActivityOf(waits []status.EndedWait) *episode {

@@ -13,11 +13,15 @@ import (
 // maxUnsaved bounds the incidents that wait for PostgreSQL. The oldest are kept, since they tell how it began.
 const maxUnsaved = 1000
 
-// history records the incidents that notify and have no task, for the timeline. The zero history is ready to use.
+// history records the incidents that have no task, for the timeline.
 type history struct {
 	current map[subject]*episode
 	unsaved []*episode // the oldest first
 	over    []episode  // whose buyers are to be counted from the orders
+
+	routeOf      func(activityID string) int
+	absences     absences
+	absencesOver []*absence // likewise to be counted
 
 	// The last polls that found an incident with waiting buyers, and one with another symptom, which is about stock.
 	buyersSeenAt, stockSeenAt time.Time
@@ -47,6 +51,8 @@ type presence struct {
 	withoutTask int
 
 	isSymptom, outage, firing bool
+
+	absence *absence // of the consumer group, if that explains it
 }
 
 func (p *presence) add(i status.Incident) {
@@ -78,7 +84,7 @@ func (p *presence) describe() texts.Text {
 	return p.Describe(title)
 }
 
-func presences(r reading, notified state) map[subject]presence {
+func (h *history) presences(r reading, notified state) map[subject]presence {
 	found := map[subject]presence{}
 
 	for _, t := range r.troubles {
@@ -86,7 +92,17 @@ func presences(r reading, notified state) map[subject]presence {
 
 		for _, i := range t.Incidents {
 			key := subject{i.Problem, i.ActivityID}
+
+			var cause *absence
+			if i.AwaitsConsumer() {
+				cause = h.absences.explaining(h.routeOf(i.ActivityID))
+			}
+			if cause != nil {
+				key.problem = pgstore.ConsumerAbsent
+			}
+
 			p := found[key]
+			p.absence = cause
 			p.outage = t.Outage
 			p.firing = p.firing || firing
 
@@ -107,10 +123,12 @@ func (h *history) observe(began time.Time, r reading, notified state) {
 		h.current = map[subject]*episode{}
 	}
 
-	found := presences(r, notified)
+	h.absences.observe(r.StatusSummary.Groups, began)
+
+	found := h.presences(r, notified)
 	for key, p := range found {
 		if h.current[key] == nil && p.withoutTask > 0 {
-			h.current[key] = &episode{Problem: key.problem, ActivityID: key.activityID, StartedAt: began, outage: p.outage}
+			h.begin(key, began, p)
 		}
 	}
 
@@ -136,6 +154,26 @@ func (h *history) observe(began time.Time, r reading, notified state) {
 	}
 
 	h.noteSymptoms(began, r)
+
+	if over := h.absences.takeEnded(); len(h.absencesOver) < maxUnsaved {
+		h.absencesOver = append(h.absencesOver, over...)
+	}
+}
+
+func (h *history) begin(key subject, polledAt time.Time, p presence) {
+	e := &episode{Problem: key.problem, ActivityID: key.activityID, StartedAt: polledAt, outage: p.outage}
+	h.current[key] = e
+
+	if a := p.absence; a != nil {
+		e.StartedAt = a.start()
+		a.episodes = append(a.episodes, e)
+	}
+}
+
+// forget drops what is not yet stored, once another instance keeps the record.
+func (h *history) forget() {
+	clear(h.current)
+	h.absences = absences{}
 }
 
 func (h *history) noteSymptoms(polledAt time.Time, r reading) {

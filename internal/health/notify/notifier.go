@@ -62,7 +62,7 @@ type Notifier struct {
 // NewNotifier connects to nothing. Without a channel, the notifier only records.
 func NewNotifier(o NotifierOptions) *Notifier {
 	channels := channelsOf(o.Config.Notify, o.Config.Notify.Webhook.Events == config.EventsAll)
-	return &Notifier{o: o, channels: channels, read: func(ctx context.Context) reading {
+	return &Notifier{o: o, channels: channels, history: history{routeOf: o.Config.RocketMQ.RouteOf}, read: func(ctx context.Context) reading {
 		h := o.Read(ctx)
 		return reading{h, h.Troubles()}
 	}}
@@ -93,7 +93,7 @@ func (c *Notifier) Run(ctx context.Context) {
 		owesAllClear := len(w.current.firing) > 0 || w.current.worsening
 		if !mayNotify && !owesAllClear {
 			clear(w.incidents)
-			clear(c.history.current)
+			c.history.forget()
 		} else if r := c.read(ctx); ctx.Err() == nil { // a shutdown is not an outage
 			c.current.Store(new(w.poll(r, mayNotify)))
 			c.history.observe(began, r, w.current)

@@ -48,7 +48,8 @@ type Summary struct {
 	NextSale     *readiness.Report `json:"-"` // see [Sources].WithNextSale
 	FirstUnready *readiness.Report `json:"-"` // it may be NextSale
 
-	Consumers []Consumer `json:"-"` // the groups of the sales that are open or near
+	Consumers []Consumer     `json:"-"` // the groups of the sales that are open or near
+	Groups    []GroupReading `json:"-"` // of each route
 
 	Withheld     []Withheld `json:"-"`
 	Leftovers    []Leftover `json:"-"`
@@ -102,6 +103,7 @@ func (f *facts) summary() Summary {
 	h.PostgresDown = f.postgresDown
 	h.Unchecked = append(f.uncheckedTroubles(), uncheckedGroups...)
 	h.Consumers = f.consumers(sales)
+	h.Groups = f.groupReadings(sales)
 	h.Notices = append(f.unansweredNotices(), f.unsoldNotices()...)
 	h.AllNotices = slices.Clone(h.Notices)
 	f.addNextSale(&h)

@@ -31,6 +31,8 @@ type Activity struct {
 
 	Orders  map[reservation.VersionID]figures.Orders // nil if they could not be read. Other readers share it
 	SoldOut map[reservation.VersionID]SoldOut        // the same for all versions that rolls have joined
+
+	Absences []pgstore.Incident // the incidents in which its consumer group had no members
 }
 
 // Read makes the timeline of some buckets of one activity, in a fixed number of queries. It does not fail, so that the

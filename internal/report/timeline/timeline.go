@@ -5,7 +5,7 @@
 //
 //   - Rejections appear up to 15 minutes late if the consumer calls reject_reservation without its scope.
 //   - A halt shows the highest number of buyers that it kept waiting.
-//   - An incident counts buyers once they have waited 30 seconds, or at once if their consumer group has no members. A
+//   - An incident counts buyers once they have waited 30 seconds, and again from their claims a minute after its end. A
 //     recurrence within a minute extends it, as does any beyond twelve a day. It is lost if the leader restarts while
 //     PostgreSQL is down.
 //   - A returned unit counts once, even if its return is repeated. The return is recorded first, so after a crash it can
@@ -83,7 +83,10 @@ func Of(f Facts) Activity {
 		events[i].At = events[i].At.UTC()
 	}
 	slices.SortStableFunc(events, func(a, b Event) int { return a.At.Compare(b.At) })
-	return Activity{Timeline{Events: events}, f.Orders, soldOutOf(sales)}
+
+	absences := slices.DeleteFunc(slices.Clone(f.Incidents), func(i pgstore.Incident) bool { return i.Problem != pgstore.ConsumerAbsent })
+
+	return Activity{Timeline{Events: events}, f.Orders, soldOutOf(sales), absences}
 }
 
 // AtMost returns up to n events. It drops the oldest, and the daemon's routine work before any other.

@@ -1270,6 +1270,10 @@ task.resolved:
 task.awaits_orders:
   en: the task closes automatically when the orders arrive; if it stays open, check the consumer again
   zh: 订单生成后任务会自动关闭；若仍未关闭，请再次排查消费者
+task.ordered_first:
+  en: '{n} buyers keep their purchase, because their orders came first.'
+  one: 1 buyer keeps the purchase, because the order came first.
+  zh: 有 {n} 位用户已抢先成单，其购买保留。
 task.in_flight:
   en: '`--max` also covers {n} with a message in flight: released at the expiry if the consumer takes it and makes no order'
   zh: '`--max` 还涵盖 {n} 条消息尚在途中的预占：若被消费却未成单，将在过期时释放'
@@ -1669,6 +1673,13 @@ timeline.halt_ended:
 timeline.incident_began:
   en: 'Incident began: {title}'
   zh: 故障开始：{title}
+timeline.in_activity:
+  en: '{title} (activity {activity})'
+  zh: '{title}（活动 {activity}）'
+timeline.more_activities:
+  en: likewise in {n} more activities
+  one: likewise in 1 more activity
+  zh: 另有 {n} 个活动同样受影响
 timeline.incident_lasted:
   en: 'For {after}: {title}'
   zh: 历时 {after}：{title}
@@ -1824,9 +1835,20 @@ timeline.resent:
   one: resent {n} message
   zh: 重发了 {n} 条消息
 timeline.approved_release:
-  en: 'released {n} units: {title}'
-  one: 'released {n} unit: {title}'
-  zh: 释放了 {n} 件库存：{title}
+  en: 'approved and released {n} units: {title}'
+  one: 'approved and released {n} unit: {title}'
+  zh: 批准并释放了 {n} 件库存：{title}
+timeline.approved_at_expiry:
+  en: 'approved releasing {n} units at their expiry: {title}'
+  one: 'approved releasing {n} unit at its expiry: {title}'
+  zh: 批准在过期时释放 {n} 件库存：{title}
+timeline.paid_late:
+  en: allocated units to {n} orders that were paid late
+  one: allocated a unit to {n} order that was paid late
+  zh: 为 {n} 个延迟支付的订单分配了库存
+timeline.replaced:
+  en: replaced the campaign
+  zh: 替换了活动
 timeline.recounted:
   en: recounted {skus}
   zh: 重新盘点了 {skus}
