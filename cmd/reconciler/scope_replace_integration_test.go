@@ -2,7 +2,10 @@
 
 package main
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestACampaignIsEditedByCommands(t *testing.T) {
 	t.Parallel()
@@ -18,6 +21,10 @@ func TestACampaignIsEditedByCommands(t *testing.T) {
 	s.run(exitDone, "sale replace --total 20 --starts +3h --dry-run"+sale, "tv (10 → 20)", "nothing was created")
 	s.run(exitDone, "sale replace --total 20 --starts +3h --version 1"+sale, "in 3h")
 	s.run(exitDone, "sale replace --total 20 --starts +3h --version 1 -o json"+sale, `"already_so": true`, `"activity_version": 2`)
+	if report := s.run(exitDone, "report sale --activity "+s.scope.ActivityID+"x -o json"); strings.Count(report, "created SKU") != 1 ||
+		strings.Count(report, "replaced the campaign; SKUs with other units (1): tv (10 → 20)") != 1 {
+		t.Errorf("want one creation and one replacement in the timeline: %s", report)
+	}
 	s.run(exitFailed, "sale replace --total 30 --starts +3h --version 1"+sale, "--version 2")
 	s.run(exitFailed, "sale create --total 20 --starts +3h"+sale, "`version` is missing")
 	s.run(exitFailed, "sale replace $SKU --total 20 --starts +3h --ends +4h", "has started")

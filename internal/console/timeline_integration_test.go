@@ -50,7 +50,7 @@ func TestTheTimelineTheReportAndTheAuditPageTellOneStory(t *testing.T) {
 	story := []string{"Sent 1 order message that no broker had confirmed", "The shop refused 1 buyer", "<b>checked</b>"}
 	for _, page := range []string{s.activityPath(), "/account?activity=" + s.spec.ActivityID} {
 		reads(t, v.page(page), story...)
-		reads(t, v.page(page), "Opened: SKU", "200 units", "alice released 1 unit: A reservation's record is missing", "!unit: its record was lost")
+		reads(t, v.page(page), "Opened: SKU", "200 units", "alice approved and released 1 unit: A reservation's record is missing", "!unit: its record was lost")
 	}
 	reads(t, v.page("/audit"), story[2], "Released 1 unit: the shop declined and gave no reason", story[0])
 	reads(t, v.page("/account?activity="+s.spec.ActivityID), "Decisions by people 1")

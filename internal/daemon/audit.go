@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/worker"
 )
 
@@ -26,7 +27,7 @@ func (d *Daemon) recordPass(tally *worker.Tally) {
 		return
 	}
 	d.fullSales.add(tally.Recovered)
-	d.auditQueue.add(tally.Recovered)
+	d.auditQueue.add(tally.Recovered, time.Now())
 	select {
 	case d.auditQueued <- struct{}{}:
 	default:
@@ -52,7 +53,7 @@ func (d *Daemon) auditDue(ctx context.Context) { d.audit(ctx, d.auditQueue.due(t
 func (d *Daemon) flushAudit(ctx context.Context) { d.audit(ctx, d.auditQueue.drain()) }
 
 // audit writes the entries even if ctx was cancelled.
-func (d *Daemon) audit(ctx context.Context, recovered map[worker.Recovery]int) {
+func (d *Daemon) audit(ctx context.Context, recovered map[worker.Recovery]pgstore.Recoveries) {
 	if len(recovered) == 0 {
 		return
 	}
@@ -73,11 +74,11 @@ type auditQueue struct {
 type auditBatch struct {
 	interval time.Duration
 	dueAt    time.Time
-	counts   map[worker.Recovery]int
+	counts   map[worker.Recovery]pgstore.Recoveries
 }
 
-// add takes the recoveries of a pass.
-func (q *auditQueue) add(recovered map[worker.Recovery]int) {
+// add takes the recoveries of a pass that has ended at the given time.
+func (q *auditQueue) add(recovered map[worker.Recovery]int, at time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.batches == nil {
@@ -89,18 +90,20 @@ func (q *auditQueue) add(recovered map[worker.Recovery]int) {
 			key, interval = worker.Recovery{Scope: r.Scope, Declined: true}, declinedAuditInterval
 		}
 		if q.batches[key] == nil {
-			q.batches[key] = &auditBatch{interval: interval, counts: map[worker.Recovery]int{}}
+			q.batches[key] = &auditBatch{interval: interval, counts: map[worker.Recovery]pgstore.Recoveries{}}
 		}
-		q.batches[key].counts[r] += n
+
+		counts := q.batches[key].counts
+		counts[r] = counts[r].Plus(pgstore.Recoveries{Count: n, First: at, Last: at})
 	}
 }
 
 // due removes and returns the recoveries to audit now. A new batch is due at once, so that the trail shows when an
 // incident began, even after a crash.
-func (q *auditQueue) due(now time.Time) map[worker.Recovery]int {
+func (q *auditQueue) due(now time.Time) map[worker.Recovery]pgstore.Recoveries {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	due := map[worker.Recovery]int{}
+	due := map[worker.Recovery]pgstore.Recoveries{}
 	for key, b := range q.batches {
 		switch {
 		case now.Before(b.dueAt):
@@ -116,10 +119,10 @@ func (q *auditQueue) due(now time.Time) map[worker.Recovery]int {
 }
 
 // drain empties the queue.
-func (q *auditQueue) drain() map[worker.Recovery]int {
+func (q *auditQueue) drain() map[worker.Recovery]pgstore.Recoveries {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	all := map[worker.Recovery]int{}
+	all := map[worker.Recovery]pgstore.Recoveries{}
 	for _, b := range q.batches {
 		maps.Copy(all, b.counts)
 	}

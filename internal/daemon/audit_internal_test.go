@@ -30,15 +30,19 @@ func TestRecoveriesGetFewAuditEntriesAndNoneIsMissing(t *testing.T) {
 			var q auditQueue
 			start, units := time.Now(), 0
 			for second := range passes + 1 {
+				now := start.Add(time.Duration(second) * time.Second)
 				if second < passes {
-					q.add(pass)
+					q.add(pass, now)
 				}
-				due := q.due(start.Add(time.Duration(second) * time.Second))
+				due := q.due(now)
 				if isDue := second%c.seconds == 0; isDue && len(due) != skus || !isDue && len(due) > 0 {
 					t.Fatalf("second %d: %d entries, want one for each SKU every %d seconds", second, len(due), c.seconds)
 				}
-				for _, n := range due {
-					units += n
+				for _, sum := range due {
+					units += sum.Count
+					if seconds := int(sum.Last.Sub(sum.First).Seconds()) + 1; 2*seconds != sum.Count || now.Sub(sum.Last) > time.Second {
+						t.Fatalf("second %d: %+v is not the period of those passes", second, sum)
+					}
 				}
 			}
 			if units != 2*skus*passes {
@@ -56,14 +60,14 @@ func TestAuditBatchesOfABucketAreIndependentAndAStopDrainsThem(t *testing.T) {
 	resent, declined := worker.Recovery{Cause: "unsent"}, worker.Recovery{Released: true, Declined: true}
 	var q auditQueue
 	now := time.Now()
-	q.add(map[worker.Recovery]int{declined: 1})
+	q.add(map[worker.Recovery]int{declined: 1}, now)
 	q.due(now)
-	q.add(map[worker.Recovery]int{declined: 2, resent: 3})
-	if due := q.due(now); len(due) != 1 || due[resent] != 3 {
+	q.add(map[worker.Recovery]int{declined: 2, resent: 3}, now)
+	if due := q.due(now); len(due) != 1 || due[resent].Count != 3 {
 		t.Errorf("due: %v, want only the first resends", due)
 	}
-	q.add(map[worker.Recovery]int{resent: 4})
-	if rest := q.drain(); rest[declined] != 2 || rest[resent] != 4 || len(q.drain()) > 0 {
+	q.add(map[worker.Recovery]int{resent: 4}, now)
+	if rest := q.drain(); rest[declined].Count != 2 || rest[resent].Count != 4 || len(q.drain()) > 0 {
 		t.Errorf("drained %v, want 2 declines and 4 resends, once", rest)
 	}
 }

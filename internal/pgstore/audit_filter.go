@@ -45,7 +45,7 @@ func (f AuditFilter) sql() string {
 	}
 	return `SELECT id, at, login, actor, action, scope, subject, reason, detail, command_id FROM seckill.audit_log
 		WHERE ` + id + ` < $1 AND at >= $2 AND lower($3) IN ('', lower(actor)) AND ` + f.actionSQL() + ` AND ` + onlyIf(f.ActivityID != "" || f.installation, auditActivity+` = $5`) + `
-		  AND ` + onlyIf(f.SKUID != "", auditSKU+` = $7`) + ` AND ` + id + ` > $8 AND ` + onlyIf(!f.Until.IsZero(), `at < $9`) + `
+		  AND ` + onlyIf(f.SKUID != "", auditSKU+` = $7`) + ` AND ` + id + ` > $8 AND ` + onlyIf(!f.Until.IsZero(), auditFirstAt+` < $9`) + `
 		  AND ` + onlyIf(f.CommandID != "", `command_id = $10`) + ` AND ` + onlyIf(f.IDs != nil, `id = ANY ($11)`) + ` AND ` + indexed + ` ` + newest
 }
 
@@ -130,7 +130,7 @@ func (f AuditFilter) withIDsOfPeriod(ctx context.Context, tx pgx.Tx) (AuditFilte
 			UNION ALL SELECT earlier.hour, earlier.id FROM h, LATERAL (`+hours+` < h.hour`+newest+`) AS earlier)
 		SELECT coalesce(min(oldest.id), 0), coalesce(max(h.id), 0) FROM h, LATERAL (
 			SELECT id FROM seckill.audit_log WHERE `+auditHour+` >= h.hour ORDER BY `+auditHour+`, id LIMIT 1) AS oldest`,
-		f.Since.Add(-time.Hour), f.Until, f.Until.IsZero()).Scan(&first, &last)
+		f.Since.Add(-time.Hour), f.Until.Add(maxAuditDelay), f.Until.IsZero()).Scan(&first, &last)
 	f.After, f.Before = max(f.After, first-1), min(cmp.Or(f.Before, math.MaxInt64), last+1)
 	f.narrowed = true
 	return f, err

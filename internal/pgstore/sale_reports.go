@@ -358,20 +358,23 @@ type Restores struct {
 const restoredByRepair = `action = 'repair_ended' AND (detail ->> 'check' = 'lost_reservation' AND detail ->> 'outcome' LIKE 'done:%'
 	OR detail ->> 'action' IN ('restore', 'restore_released') AND detail ->> 'outcome' = 'applied')`
 
+// ReasonRebuilt is the reason of the audit entry of a reservation that a rebuild restores.
+const ReasonRebuilt = "its bucket is being rebuilt"
+
 // Restores counts them for each group of scopes. A reservation counts once, however many entries name it. One that was
-// returned first is a late payment, not a loss.
+// returned first is a late payment, not a loss, unless a rebuild has restored it.
 func (s SaleReports) Restores(ctx context.Context, groups []AuditedScopes) ([]Restores, error) {
 	found, err := forEach(ctx, s.runBatch, groups, `
-		WITH entries (reservation, id, action) AS (
-			SELECT subject, id, action FROM seckill.audit_log WHERE `+ofAuditedScopes+` AND `+restoredByRepair+`
+		WITH entries (reservation, id, action, rebuilt) AS (
+			SELECT subject, id, action, reason = '`+ReasonRebuilt+`' FROM seckill.audit_log WHERE `+ofAuditedScopes+` AND `+restoredByRepair+`
 			UNION ALL
-			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE `+ofAuditedScopes+` AND action = 'order_got_unit'
+			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action, false FROM seckill.audit_log WHERE `+ofAuditedScopes+` AND action = 'order_got_unit'
 			UNION ALL
-			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action FROM seckill.audit_log WHERE `+ofAuditedScopes+` AND action = 'return'
+			SELECT jsonb_array_elements_text(detail -> 'reservations'), id, action, false FROM seckill.audit_log WHERE `+ofAuditedScopes+` AND action = 'return'
 		)
 		SELECT count(*), count(*) FILTER (WHERE NOT repaired) FROM (
 			SELECT bool_or(action = 'repair_ended') AS repaired FROM entries
-			GROUP BY reservation HAVING min(id) FILTER (WHERE action <> 'return') = min(id)) AS restored`,
+			GROUP BY reservation HAVING bool_or(rebuilt) OR min(id) FILTER (WHERE action <> 'return') = min(id)) AS restored`,
 		AuditedScopes.args, pgx.RowToStructByPos[Restores])
 	return slices.Concat(found...), failed("count the restored reservations", err)
 }

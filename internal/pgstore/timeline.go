@@ -8,7 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // AuditGroup sums up the alike audit entries of one place within ten seconds.
@@ -27,7 +29,9 @@ type AuditGroup struct {
 	Entries         int64
 	Amount          int64 // the units or messages that the entries name, or else their number
 	FirstID, LastID int64
-	First, Last     time.Time
+	First, Last     time.Time // when it happened, which may be before its entries were written
+
+	Changes texts.Text // of a replaced campaign
 }
 
 // Variants of an [AuditGroup].
@@ -36,7 +40,13 @@ const (
 	VariantUnchanged = "unchanged" // a repair or approval had no effect
 	VariantWithdrawn = "withdrawn" // a stock adjustment took units off sale
 	VariantReturned  = "returned"  // the amount of a return is exact, not an upper bound
+	VariantAtExpiry  = "at_expiry" // an approval has only allowed a later release
+	VariantPaidLate  = "paid_late" // a repair gave a unit to an order that was cancelled, returned and then paid
 )
+
+// approvedOnly selects the releases that 0.12.0 and earlier recorded as applied, although they waited for the expiry.
+const approvedOnly = `coalesce(detail ->> 'action' = 'release' AND detail ->> 'kind' = '` + reservation.TaskReleaseStorm + `'
+	AND detail #>> '{after,status}' NOT IN ('', 'RELEASED'), false)`
 
 // tenSeconds numbers the periods that bound a group.
 func tenSeconds(column string) string { return `floor(date_part('epoch', ` + column + `) / 10)` }
@@ -45,12 +55,13 @@ func auditGroups(ctx context.Context, db querier, f AuditFilter) ([]AuditGroup, 
 	return query(ctx, db, func(row pgx.CollectableRow) (g AuditGroup, _ error) {
 		var r AuditRecord
 		err := row.Scan(&g.CommandID, &r.Actor, &r.verified, &g.Action, &g.Variant, &g.Kind, &g.Place, &g.Reason,
-			&g.Entries, &g.Amount, &g.FirstID, &g.LastID, &g.First, &g.Last)
+			&g.Entries, &g.Amount, &g.FirstID, &g.LastID, &g.First, &g.Last, &g.Changes.EN, &g.Changes.ZH)
 		g.Actor, g.ByDaemon, g.SelfNamed = r.Actor, r.byDaemon(), r.SelfNamed()
 		return g, err
 	}, `SELECT coalesce(command_id, ''), actor, `+auditVerified+`, action,
 		       coalesce(CASE action
-		           WHEN 'repair_ended' THEN CASE WHEN detail ->> 'outcome' = 'applied' THEN detail ->> 'action'
+		           WHEN 'repair_ended' THEN CASE WHEN detail ->> 'outcome' = 'applied' THEN
+		                   CASE WHEN `+approvedOnly+` THEN '`+VariantAtExpiry+`' ELSE detail ->> 'action' END
 		               WHEN detail ->> 'outcome' LIKE 'done:%' THEN '`+VariantRepaired+`' ELSE '`+VariantUnchanged+`' END
 		           WHEN 'supply_begun' THEN CASE WHEN detail -> 'units' < '0' THEN '`+VariantWithdrawn+`' END
 		           WHEN 'scope_state' THEN detail ->> 'state'
@@ -64,7 +75,8 @@ func auditGroups(ctx context.Context, db querier, f AuditFilter) ([]AuditGroup, 
 		           WHEN action = 'releases_approved' THEN (detail ->> 'in_flight')::bigint
 		           WHEN action IN ('`+ActionResent+`', '`+ActionReleased+`') THEN (detail ->> 'count')::bigint
 		           WHEN jsonb_typeof(detail -> 'reservations') = 'array' THEN jsonb_array_length(detail -> 'reservations') END, 1))::bigint,
-		       min(id), max(id), min(at), max(at)
+		       min(id), max(id), min(`+auditFirstAt+`), max(`+auditLastAt+`),
+		       coalesce(min(detail ->> 'changes_en'), ''), coalesce(min(detail ->> 'changes_zh'), '')
 		FROM (`+f.sql()+`) AS e GROUP BY 1, 2, 3, 4, 5, 6, 7, 8, `+tenSeconds("at"), f.args()...)
 }
 
@@ -150,6 +162,9 @@ func (s *Store) ActivityRecords(ctx context.Context, scopes []RegisteredScope) (
 		if r.Entries, err = withExactReturns(ctx, tx, span, r.Entries); err != nil {
 			return err
 		}
+		if r.Entries, err = withLatePayments(ctx, tx, span, r.Entries); err != nil {
+			return err
+		}
 		if r.Claims, err = claimGroups(ctx, tx, span); err != nil {
 			return err
 		}
@@ -174,7 +189,7 @@ func claimGroups(ctx context.Context, db querier, span activitySpan) ([]AuditGro
 			SELECT '`+ActionReleased+`' AS action, coalesce(reason, '') AS cause, sku_id, activity_version, claimed_at FROM seckill.reservation_claim
 			WHERE outcome = 'FENCED' AND `+ofSpan+` AND reason IS DISTINCT FROM $5 AND reservation_id NOT IN (
 				SELECT subject COLLATE "C" FROM seckill.audit_log WHERE `+auditActivity+` = $1 AND at >= $4 AND action = 'repair_ended'
-				AND detail ->> 'outcome' = 'applied' AND detail ->> 'action' IN ('release', 'adopt', 'fence'))
+				AND detail ->> 'outcome' = 'applied' AND detail ->> 'action' IN ('release', 'adopt', 'fence') AND NOT `+approvedOnly+`)
 			UNION ALL
 			SELECT '`+ActionRejected+`', CASE WHEN `+notForQuota+` THEN '`+worker.RecoveredRejected+`' ELSE reason END,
 			       sku_id, activity_version, claimed_at FROM seckill.reservation_claim

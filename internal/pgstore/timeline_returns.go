@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/seckill/reconciler/reconcile"
 )
 
 // voidReturns is the returns of one audit entry that did not last.
@@ -55,4 +57,56 @@ func readVoidReturns(ctx context.Context, db querier, span activitySpan, restore
 			WHERE `+auditActivity+` = $1 AND at >= $2
 			  AND (action IN ('return', 'return_skipped', 'order_got_unit') OR subject = ANY ($3) AND `+restoredByRepair+`)) AS e
 		WHERE action = 'return' AND next IN ('return', 'return_skipped') GROUP BY scope, id`, span.activityID, span.since, restored)
+}
+
+// withLatePayments moves the repairs for orders that were paid late into groups of their own. A reconciliation takes such
+// an order for a lost reservation, because its return has deleted the record. The rule is that of [SaleReports.Restores].
+func withLatePayments(ctx context.Context, db querier, span activitySpan, groups []AuditGroup) ([]AuditGroup, error) {
+	restores := map[string][]int{} // the indexes of the groups, by bucket
+	for i, g := range groups {
+		if g.Kind == reconcile.CheckLostReservation && g.Variant == VariantRepaired {
+			restores[g.Place] = append(restores[g.Place], i)
+		}
+	}
+
+	if len(restores) == 0 || !slices.ContainsFunc(groups, func(g AuditGroup) bool { return g.Action == "return" }) {
+		return groups, nil
+	}
+
+	repairs, err := readLateRepairs(ctx, db, span)
+	for _, r := range repairs {
+		at := slices.IndexFunc(restores[r.Scope], func(i int) bool {
+			return groups[i].Actor == r.Actor && groups[i].FirstID <= r.EntryID && r.EntryID <= groups[i].LastID
+		})
+		if at < 0 {
+			continue
+		}
+
+		restored := &groups[restores[r.Scope][at]]
+		restored.Amount--
+
+		late := *restored
+		late.Variant = VariantPaidLate
+		late.Amount = 1
+		groups = append(groups, late)
+	}
+
+	return slices.DeleteFunc(groups, func(g AuditGroup) bool { return g.Variant == VariantRepaired && g.Amount <= 0 }), err
+}
+
+// lateRepair is the audit entry of a repair that restored a reservation after its return.
+type lateRepair struct {
+	Scope, Actor string
+	EntryID      int64
+}
+
+func readLateRepairs(ctx context.Context, db querier, span activitySpan) ([]lateRepair, error) {
+	return query(ctx, db, pgx.RowToStructByPos[lateRepair], `
+		WITH returned AS MATERIALIZED (
+			SELECT jsonb_object_agg(reservation, first_id) AS first_ids FROM (
+				SELECT reservation, min(id) AS first_id FROM seckill.audit_log, jsonb_array_elements_text(detail -> 'reservations') AS reservation
+				WHERE `+auditActivity+` = $1 AND at >= $2 AND action = 'return' GROUP BY reservation) AS returns)
+		SELECT scope, actor, id FROM seckill.audit_log
+		WHERE `+auditActivity+` = $1 AND at >= $2 AND `+restoredByRepair+` AND detail ? 'check' AND reason <> '`+ReasonRebuilt+`'
+		  AND ((SELECT first_ids FROM returned) ->> subject)::bigint < id`, span.activityID, span.since)
 }

@@ -105,6 +105,9 @@ func (m *Manager) applyReplacement(ctx context.Context, plan *replacement, r Cre
 		err = m.switchVersions(ctx, plan, r, reason)
 	}
 	if err == nil {
+		err = m.auditReplacement(ctx, *plan, r)
+	}
+	if err == nil {
 		err = m.closeReplaced(ctx, plan, r.Actor, reason)
 	}
 

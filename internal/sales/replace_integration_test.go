@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/dev/devstack/saletest"
+	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -79,6 +80,13 @@ func TestAReplacementThatStopsAtAnyWriteIsFinishedByARerun(t *testing.T) {
 				}
 
 				b.rerun(meanwhile, writes, failOver)
+
+				if meanwhile == "nothing" {
+					entries, err := b.Postgres.AuditTrail(t.Context(), pgstore.AuditFilter{ActivityID: b.spec.ActivityID, SKUID: "a", Action: "version_replaced"})
+					if err != nil || len(entries) != 1 || !strings.Contains(string(entries[0].Detail), "a (10 → 11)") {
+						t.Errorf("after %d writes, want one audit entry with the changes: %+v, %v", writes, entries, err)
+					}
+				}
 			}
 
 			if writes < 6 {

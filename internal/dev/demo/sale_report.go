@@ -106,7 +106,7 @@ func (p *play) ownFigures(ctx context.Context, s *State) (salereport.Figures, er
 			  AND NOT EXISTS (SELECT FROM seckill.audit_log WHERE action = 'return' AND id < entry.id AND detail -> 'reservations' ? reservation)
 			GROUP BY reservation)
 		SELECT count(*) FILTER (WHERE detail ->> 'outcome' ^@ 'done') + (SELECT count(*) FROM restored WHERE handed_over),
-		       count(*) FILTER (WHERE actor <> 'reconciler' AND (detail ->> 'outcome' = 'applied' OR action ^@ 'task_')),
+		       count(DISTINCT command_id) FILTER (WHERE actor <> 'reconciler' AND (detail ->> 'outcome' = 'applied' OR action ^@ 'task_')),
 		       (SELECT count(*) FROM restored)
 		FROM seckill.audit_log WHERE scope <> ''`).Scan((*int64)(&f.Daemon.Repairs), (*int64)(&f.Daemon.Decided), (*int64)(&f.Daemon.Restored))
 	return f, err

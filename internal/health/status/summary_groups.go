@@ -3,6 +3,7 @@ package status
 import (
 	"time"
 
+	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/worker"
 )
@@ -51,5 +52,5 @@ func (f *facts) groupReadings(s sales) []GroupReading {
 
 // AwaitsConsumer reports whether a group without members would explain the incident.
 func (i Incident) AwaitsConsumer() bool {
-	return i.ActivityID != "" && !i.HasTask && (i.Problem == kindNoConsumer || (i.Queued && i.IsSymptom))
+	return i.ActivityID != "" && !i.HasTask && (i.Problem == kindNoConsumer || i.Problem == pgstore.WaitingBuyers+worker.WaitQueued)
 }

@@ -127,6 +127,16 @@ func (a *Approver) rebuild(ctx context.Context, report *Report, by Act) (err err
 	return err
 }
 
+// RestateLosses makes the reports of one command name only the activities that are still lost at its end.
+func (a *Approver) RestateLosses(ctx context.Context, reports []Report) {
+	for i, r := range reports {
+		if done := r.Plan.Rebuild; done != nil && !done.OthersLost.IsZero() {
+			a.rebuilder.NoteOtherLosses(ctx, done)
+			reports[i].Results = rebuildResults(done)
+		}
+	}
+}
+
 var rebuildOutcomes = map[rebuild.Outcome]Outcome{
 	rebuild.Refused: Refused, rebuild.Unverified: Failed, rebuild.Blocked: Failed, rebuild.Rebuilt: Applied,
 }

@@ -33,6 +33,7 @@ type Plan struct {
 	Versions        []*Version
 	Notes           []texts.Text // what is left to do after the rebuild
 	NoConsumer      texts.Text   // in a preview: the warning that the activity's consumer group has no member
+	OthersLost      texts.Text   // the note about activities that still need their rebuild, if any
 }
 
 // Version is a version of one SKU. Its numbers cover only the buckets that are rebuilt.

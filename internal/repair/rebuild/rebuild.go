@@ -177,7 +177,7 @@ func (b *Rebuilder) Run(ctx context.Context, activityID, actor, reason string) (
 		return nil, err
 	}
 
-	r.noteOtherLosses(ctx)
+	b.NoteOtherLosses(ctx, r.plan)
 
 	if !r.noConsumer.IsZero() {
 		r.plan.Notes = append(r.plan.Notes, r.noConsumer)

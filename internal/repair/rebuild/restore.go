@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/internal/transfer"
@@ -208,7 +209,7 @@ func (r *run) restore(ctx context.Context, requests []reservation.RestoreRequest
 		case reply.Code == lua.RestoreWithUnit, reply.Code == lua.RestoreHashOnly:
 			notes = append(notes, reconcile.RepairNote{
 				Stage: reconcile.RepairEnded, Actor: r.actor, RunID: r.id, Check: reconcile.CheckLostReservation, Scope: request.Scope, Subject: request.ID,
-				Why: "its bucket is being rebuilt", Outcome: fmt.Sprintf("%s: restore: %s, %d available", reconcile.RepairStateDone, reply.Code, reply.Available),
+				Why: pgstore.ReasonRebuilt, Outcome: fmt.Sprintf("%s: restore: %s, %d available", reconcile.RepairStateDone, reply.Code, reply.Available),
 			})
 		}
 	}

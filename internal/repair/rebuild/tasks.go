@@ -68,13 +68,18 @@ func (r *run) resolveTasks(ctx context.Context, scopes []reservation.Scope) erro
 	return r.postgres.Tasks.ResolveRepaired(ctx, ids, r.actor, r.reason)
 }
 
-// noteOtherLosses keeps the success of one activity from passing for the end of a loss that has hit several.
-func (r *run) noteOtherLosses(ctx context.Context) {
-	filter := pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskConfigMissing}}
-	tasks, _ := r.postgres.Tasks.List(ctx, filter) // the rebuild has succeeded either way, and `status` lists them too
+// NoteOtherLosses keeps the success of one activity from passing for the end of a loss that has hit several. It replaces
+// the plan's earlier note.
+func (b *Rebuilder) NoteOtherLosses(ctx context.Context, p *Plan) {
+	p.Notes = slices.DeleteFunc(p.Notes, func(note texts.Text) bool { return note == p.OthersLost })
+	p.OthersLost = texts.Text{}
 
-	others := slices.DeleteFunc(pgstore.TaskGroup{Tasks: tasks}.Activities(), func(id string) bool { return id == r.plan.ActivityID })
+	filter := pgstore.TaskFilter{States: pgstore.Unresolved, Kinds: []string{reservation.TaskConfigMissing}}
+	tasks, _ := b.postgres.Tasks.List(ctx, filter) // the rebuild has succeeded either way, and `status` lists them too
+
+	others := slices.DeleteFunc(pgstore.TaskGroup{Tasks: tasks}.Activities(), func(id string) bool { return id == p.ActivityID })
 	if len(others) > 0 {
-		r.plan.Notes = append(r.plan.Notes, texts.Say("rebuild.others_lost", "n", len(others), "activity", others[0]))
+		p.OthersLost = texts.Say("rebuild.others_lost", "n", len(others), "activity", others[0])
+		p.Notes = append(p.Notes, p.OthersLost)
 	}
 }

@@ -89,7 +89,7 @@ type Daemon struct {
 	// SoldAgain counts the active orders that were reserved after every unit of the SKU had been taken once.
 	SoldAgain figures.Count `json:"units_sold_again"`
 	Repairs   figures.Count `json:"repairs"`
-	Decided   figures.Count `json:"decided_by_people"`
+	Decided   figures.Count `json:"decided_by_people"` // commands; the total counts one that covers several SKUs once
 	// Restored counts the lost reservations that were rebuilt from their orders. Reservations that Redis lost before
 	// they had an order left no record, so their buyers are in no figure.
 	Restored figures.Count `json:"reservations_restored"`

@@ -42,7 +42,7 @@ func TestEveryUnitAndBuyerIsCounted(t *testing.T) {
 		{Actor: "reconciler", Action: "repair_ended", Subject: "paid-late", Detail: map[string]any{"check": "lost_reservation", "outcome": "done: restored"}},
 		{Actor: "reconciler", Action: "repair_ended", Detail: map[string]any{"check": "deficit", "outcome": "failed: no unit"}},
 		{Actor: "reconciler", Action: "task_resolved", Detail: map[string]any{"kind": "deficit"}},
-		{Actor: "olga", Action: "repair_ended", Reason: "checked", Detail: map[string]any{"task": "1", "kind": "dead_letter", "outcome": "applied"}},
+		{Actor: "olga", Action: "repair_ended", Reason: "checked", Detail: map[string]any{"task": "1", "kind": "dead_letter", "action": "resend", "outcome": "applied"}},
 	} {
 		entry.Scope = s.scope.Tag()
 		s.must(s.reader.Postgres.Audit(t.Context(), entry))
@@ -59,6 +59,9 @@ func TestEveryUnitAndBuyerIsCounted(t *testing.T) {
 	got := s.report()
 	same(t, "the total", want, got.Total, cmpopts.IgnoreFields(want, "Sales"))
 	same(t, "the SKU", got.Total, got.SKUs[0].Figures)
+	if told := fmt.Sprint(got.Timeline.Events); !strings.Contains(strings.ToLower(told), "restored 1 reservation that") || !strings.Contains(told, "1 order that was paid late") {
+		t.Errorf("the timeline counts other restores than the heading: %s", told)
+	}
 	same(t, "the decisions", []salereport.Decision{{Action: "approved", Kind: "dead_letter", Actor: "olga", Reason: "checked", Count: 1}},
 		got.SKUs[0].Decisions, cmpopts.IgnoreFields(salereport.Decision{}, "Last"))
 	if got.Verdict != reconcile.VerdictConsistent || len(got.Unread) > 0 || len(got.Total.Sales) != 4 {

@@ -118,12 +118,26 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 			total.Daemon.Repairs += figures.Count(d.Count)
 		} else if !pgstore.ClosedByDaemon(d.Actor) {
 			d.Last = d.Last.UTC()
-			total.Daemon.Decided += figures.Count(d.Count)
 			sku.Decisions = append(sku.Decisions, Decision(d))
 		}
 	}
 	sku.Figures = total.figures()
 	return sku, total
+}
+
+// countDecisions counts one decision for each command, however many tasks, reservations and SKUs it has covered.
+func (a *Report) countDecisions() {
+	count := func(skuID string) figures.Count {
+		if decisions, known := a.Timeline.Decisions(skuID); known {
+			return figures.Count(len(decisions))
+		}
+		return figures.Unknown
+	}
+
+	a.Total.Daemon.Decided = count("")
+	for i, sku := range a.SKUs {
+		a.SKUs[i].Daemon.Decided = count(sku.SKUID)
+	}
 }
 
 // listHandedOver lists what a rolled version no longer counts, so that the adjustments add up to the SKU's figures.

@@ -121,8 +121,8 @@ func (b *batch) setsOtherStateThan(r record) bool {
 
 // impliedBy lists, for some actions, those that make them not worth telling in the same batch.
 var impliedBy = map[string][]string{
-	"scope_state":        {"version_registered", "version_rolled", "rebuild_started", "rebuild_ended"},
-	"version_registered": {"version_rolled"},
+	"scope_state":        {"version_registered", "version_rolled", "version_replaced", "rebuild_started", "rebuild_ended"},
+	"version_registered": {"version_rolled", "version_replaced"},
 	"supply_begun":       {"version_rolled", "rebuild_ended"},
 	"withdrawal_booked":  {"supply_begun"},
 	"transfer_planned":   {"repair_ended", "rebuild_ended"},
@@ -145,7 +145,8 @@ func (b *batch) told() []record {
 
 // decides reports whether the record shows an operator's decision on a task.
 func (r record) decides() bool {
-	approved := r.Action == "repair_ended" && r.Variant != pgstore.VariantRepaired && r.Variant != pgstore.VariantUnchanged
+	unapproved := []string{pgstore.VariantRepaired, pgstore.VariantPaidLate, pgstore.VariantUnchanged}
+	approved := r.Action == "repair_ended" && !slices.Contains(unapproved, r.Variant)
 	return approved || r.closesTask() || r.Action == "rebuild_started" || r.Action == "difference_accepted"
 }
 

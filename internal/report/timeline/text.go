@@ -57,6 +57,7 @@ var phrases = map[string]string{
 	pgstore.ActionRejected + "/" + reservation.ReasonSaleIsFull: "timeline.rejected_full",
 
 	"version_registered":  "timeline.created",
+	"version_replaced":    "timeline.replaced",
 	"version_rolled":      "timeline.rolled",
 	"version_times":       "timeline.rescheduled",
 	"roll_restored":       "timeline.roll_restored",
@@ -86,6 +87,8 @@ var phrases = map[string]string{
 	"repair_ended/resend":    "timeline.resent",
 	"repair_ended/release":   "timeline.approved_release",
 	"repair_ended/adopt":     "timeline.approved_release",
+	"repair_ended/at_expiry": "timeline.approved_at_expiry",
+	"repair_ended/paid_late": "timeline.paid_late",
 	"repair_ended/recount":   "timeline.recounted",
 	"releases_approved":      "timeline.releases_approved",
 	"difference_accepted":    "timeline.accepted",
@@ -106,10 +109,11 @@ type clause struct {
 	phrase     string
 	why, title texts.Text
 	name       string
+	changes    texts.Text // follow the phrase
 }
 
 func (r record) clause() clause {
-	c := clause{phrase: cmp.Or(phrases[r.Action+"/"+r.Variant+"/"+r.Kind], phrases[r.Action+"/"+r.Variant], phrases[r.Action])}
+	c := clause{phrase: cmp.Or(phrases[r.Action+"/"+r.Variant+"/"+r.Kind], phrases[r.Action+"/"+r.Variant], phrases[r.Action]), changes: r.Changes}
 	switch {
 	case r.Action == pgstore.ActionResent:
 		c.phrase = texts.ResendPhrase(r.Variant)
@@ -150,6 +154,7 @@ func describe(records []record) texts.Text {
 	parts := make([]texts.Text, len(order))
 	for i, c := range order {
 		parts[i] = texts.Say(c.phrase, "n", number(amounts[c]), "skus", skus[c].text(), "why", c.why, "title", c.title, "name", code(c.name))
+		parts[i] = texts.Clauses(parts[i], c.changes)
 	}
 	return texts.Clauses(parts...)
 }

@@ -24,7 +24,6 @@ func Of(a *salereport.Report, lang texts.Language, zone *time.Location) *Stateme
 	}
 	s.Title, s.Footer = s.say(title), s.say(texts.Say("account.footer", "at", s.stamp(&a.MadeAt), "zone", zone))
 	s.fillCSV(a)
-	a = countingCommands(a)
 	s.addLead(a)
 	s.addPictures(a.Total)
 	s.addTimeline(a.Timeline)

@@ -186,16 +186,18 @@ func TestOperatorsReadTheirOwnZoneAndWhatStaffSold(t *testing.T) {
 	}
 }
 
-func TestPeopleSeeOneDecisionForEachCommand(t *testing.T) {
+func TestEveryFormatHasTheSameNumberOfDecisions(t *testing.T) {
 	a := example("olga")
 	s := statement.Of(a, texts.English, time.UTC)
 	for format, want := range map[string]string{
-		"table": `(?s)13:00:00 +olga resent 4 messages \("olga"\).*Decisions by people +1\n`, "json": `"decided_by_people": 4`, "csv": `(?s),To sell,.*,24,4,`,
+		"table": `(?s)13:00:00 +olga resent 4 messages \("olga"\).*Decisions by people +4\n`, "json": `"decided_by_people": 4`, "csv": `(?s),To sell,.*,24,4,`,
 	} {
 		if written := write(t, s, format); !regexp.MustCompile(want).MatchString(written) {
 			t.Errorf("no %s in\n%s", want, written)
 		}
 	}
+
+	a.Total.Daemon.Decided = figures.Unknown
 	a.Timeline = timeline.Timeline{Unread: "timeout"}
 	written := write(t, statement.Of(a, texts.English, time.UTC), "table")
 	if !regexp.MustCompile(`(?s)events may be missing\. +timeout.*Decisions by people +unknown`).MatchString(written) {

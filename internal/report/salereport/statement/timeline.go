@@ -4,28 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/seckill/reconciler/internal/report/figures"
-	"github.com/seckill/reconciler/internal/report/salereport"
 	"github.com/seckill/reconciler/internal/report/timeline"
 	"github.com/seckill/reconciler/internal/texts"
 )
-
-// countingCommands returns the report with one decision for each command, as people count them. JSON and CSV count
-// reservations and tasks.
-func countingCommands(a *salereport.Report) *salereport.Report {
-	count := func(skuID string) figures.Count {
-		if decisions, known := a.Timeline.Decisions(skuID); known {
-			return figures.Count(len(decisions))
-		}
-		return figures.Unknown
-	}
-	counted := *a
-	counted.Total.Daemon.Decided, counted.SKUs = count(""), slices.Clone(a.SKUs)
-	for i, sku := range counted.SKUs {
-		counted.SKUs[i].Daemon.Decided = count(sku.SKUID)
-	}
-	return &counted
-}
 
 func (s *Statement) addTimeline(t timeline.Timeline) {
 	section := Section{Heading: s.word("timeline.heading"), Class: "timeline", Header: s.words("timeline.time", "timeline.event")}
