@@ -358,6 +358,7 @@ func printReports(out *result, reports []approval.Report, dryRun bool) error {
 				addResults(sheet, r)
 			}
 		}
+		addOrderedFirst(sheet, reports)
 		addStillPaused(sheet, reports)
 		addWarnings(sheet, plans...)
 	})
@@ -415,6 +416,18 @@ func addResults(sheet *tabular.Sheet, r approval.Report) {
 	}
 	if r.Resolved {
 		sheet.Line(texts.Say("task.resolved"))
+	}
+}
+
+// addOrderedFirst says how many buyers of all tasks keep their purchase in spite of an approved release.
+func addOrderedFirst(sheet *tabular.Sheet, reports []approval.Report) {
+	buyers := 0
+	for _, r := range reports {
+		buyers += r.OrderedFirst()
+	}
+
+	if buyers > 0 {
+		sheet.Line(texts.Say("task.ordered_first", "n", buyers))
 	}
 }
 

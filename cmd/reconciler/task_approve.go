@@ -63,8 +63,9 @@ no units move. For evidence_stuck and release_storm tasks, approve one --reserva
 give a count with --max.
 
 --kind release_storm decides the halts of all activities together, or those of one --activity.
-Releases need --max, and wait for each reservation's expiry. --action resend covers all buyers
-unless you set --max. The tasks then close automatically when the orders arrive.
+Releases need --max, and take effect at once. A buyer whose order came first keeps it, which is
+no failure. --action resend covers all buyers unless you set --max. The tasks then close
+automatically when the orders arrive.
 
 Approving config_missing rebuilds all lost buckets of the task's activity from PostgreSQL,
 regardless of --max, and refuses --scope. It first waits up to two minutes for the consumer to
@@ -308,12 +309,13 @@ func carryOut(ctx context.Context, approver *approval.Approver, out *result, pla
 			errs = append(errs, taskError(plans[i].Task, err))
 		}
 	}
+	approver.RestateLosses(ctx, reports)
+
 	var open, moved, all int
 	for _, report := range reports {
-		counts := report.Counts()
 		all += len(report.Plan.Proposals)
-		moved += counts[approval.Outdated]
-		open += len(report.Plan.Proposals) - counts[approval.Applied] - counts[approval.Already]
+		moved += report.Counts()[approval.Outdated] - report.OrderedFirst()
+		open += len(report.Plan.Proposals) - report.Finished()
 	}
 	if open > 0 && len(errs) == 0 {
 		err := fmt.Errorf("%d of %d were not carried out", open, all)

@@ -75,6 +75,8 @@ type Approval struct {
 	Resolved  bool       `json:"resolved"`  // nothing is left behind the task
 	// InFlight counts further reservations that are released at their expiry if the consumer leaves them unanswered.
 	InFlight int `json:"in_flight,omitempty"`
+	// OrderedFirst counts the buyers who keep their purchase, because their order came before the approved release.
+	OrderedFirst int `json:"ordered_first,omitempty"`
 	// StillPaused is the scope that was recounted. It sells nothing until an operator resumes it.
 	StillPaused string `json:"still_paused,omitempty"`
 	// Warning says why the action may not help.
@@ -86,6 +88,7 @@ func OfApproval(r approval.Report, dryRun bool) Approval {
 	v := Approval{
 		Task: OfTask(r.Plan.Task), Proposals: []Proposal{}, Warning: r.Plan.Warning,
 		Truncated: r.Plan.Truncated, Unclear: r.Plan.Unclear, Resolved: r.Resolved, InFlight: len(r.Plan.InFlight),
+		OrderedFirst: r.OrderedFirst(),
 	}
 	if r.StillPaused() {
 		v.StillPaused = r.Plan.Scope.Tag()

@@ -272,9 +272,10 @@ func (c *Console) decideGroup(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	status, done := http.StatusOK, 0
-	resent := 0
+	var resent, orderedFirst int
 	var unfinished []unfinishedTask
 	for _, result := range c.Daemon.Approver().DecideGroup(r.Context(), decision, seen, approval.Act{Actor: actorOf(r), Reason: reason}) {
+		orderedFirst += result.Report.OrderedFirst()
 		if result.Err == nil && result.Report.AwaitsOrders() {
 			resent++
 			continue
@@ -290,7 +291,7 @@ func (c *Console) decideGroup(w http.ResponseWriter, r *http.Request) error {
 			unfinished = append(unfinished, row)
 		}
 	}
-	c.render(w, r, status, "decided", map[string]any{"Done": done, "Resent": resent, "Open": len(seen) - done - resent, "Unfinished": unfinished})
+	c.render(w, r, status, "decided", map[string]any{"Done": done, "Resent": resent, "Open": len(seen) - done - resent, "Unfinished": unfinished, "OrderedFirst": orderedFirst})
 	return nil
 }
 

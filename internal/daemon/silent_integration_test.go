@@ -50,33 +50,30 @@ func TestWhenSilentReservationsHalt(t *testing.T) {
 	}
 }
 
-func TestApprovedSilentBuyersAreReleasedAtTheirExpiry(t *testing.T) {
+func TestAnApprovalReleasesSilentBuyersAtOnceAndQueuedOnesAtTheirExpiry(t *testing.T) {
 	t.Parallel()
 	s := newSilentShop(t, 5)
-	silent := s.sentAgo(6, 3*time.Minute)
+	s.sentAgo(6, 3*time.Minute)
 	inFlight := s.sentAgo(3, 2*time.Minute)
 	beyondMax := s.sentAgo(3, 90*time.Second)
 	s.messageIs(reservation.MessagePending, slices.Concat(inFlight, beyondMax)...)
 	s.wantAfterPass(1, 0)
 	s.approve(reservation.TaskReleaseStorm, 5)
-	s.wantAfterPass(1, 0)
+	s.wantAfterPass(1, 5)
 	s.approve(reservation.TaskReleaseStorm, 1+len(inFlight))
 
 	s.restart()
 	s.messageIs(reservation.MessageConsumed, inFlight...)
-	s.wantAfterPass(0, 0)
-	s.mustOrder(silent[0])
-	s.declineCopies(slices.Concat(silent, inFlight))
-	s.expireNow(silent)
-	s.wantAfterPass(0, 5)
-	s.expired(reservation.StatusReleasePending) // the budget is untouched
 	s.wantAfterPass(0, 6)
+	s.declineCopies(inFlight)
+	s.expired(reservation.StatusReleasePending) // the budget is untouched
+	s.wantAfterPass(0, 7)
 
 	s.states.Clear()
 	s.expireNow(slices.Concat(inFlight, beyondMax))
-	s.wantAfterPass(1, 9)
+	s.wantAfterPass(1, 10)
 	s.decideTogether(approval.Release)
-	s.wantAfterPass(0, 12)
+	s.wantAfterPass(0, 13)
 }
 
 func TestRejectionsAndApprovedDeadLettersUseNoBudget(t *testing.T) {

@@ -108,7 +108,7 @@ func TestAQueuedRepeatHidesNoFaultyConsumer(t *testing.T) {
 
 	s.expireNow(ids[:1])
 	s.decideTogether(approval.Release)
-	s.wantAfterPass(0, 0) // one decision covers them, and a queued copy still gets its chance
+	s.wantAfterPass(0, 5) // one decision covers them, and no queued copy can undo it
 }
 
 func TestRescuedBuyersCountAgainstTheConsumer(t *testing.T) {

@@ -85,7 +85,7 @@ func TestAHealthyActivityIsNotHaltedWithItsNeighbour(t *testing.T) {
 	healthy.soldAgo(19, 2*time.Minute)
 	s.wantAfterPass(1, 0)
 	s.decideTogether(approval.Release)
-	s.wantAfterPass(0, 0)
+	s.wantAfterPass(0, 8)
 }
 
 // soldAtOnce is [sale.soldAgo] for many buyers. It writes only what dates their claims.

@@ -37,6 +37,9 @@ func (s Tasks) RaiseCounts(ctx context.Context, reports []reservation.TaskReport
 // Approvals holds the cut-off times of approved releases by reservation id, on the clock of the bucket's Redis node.
 type Approvals map[string]int64
 
+// CoversNoSend is the cut-off time that withdraws an approval.
+const CoversNoSend = -1
+
 // Cover reports whether the release of a reservation that was last sent at that time is approved.
 func (a Approvals) Cover(id string, sentAtMS int64) bool {
 	cutoffMS, approved := a[id]

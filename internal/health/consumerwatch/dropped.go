@@ -111,7 +111,11 @@ func (d *Detector) reviewDropped(ctx context.Context, evaluation *pgstore.Evalua
 		return err
 	}
 
-	errs := []error{err}
+	// An approved release ends a wait too, but it is no answer, and the operator already knows of those buyers.
+	approvals, errApprovals := d.Postgres.Tasks.ApprovedReleases(ctx, rescued.ids())
+	rescued = rescued.where(func(_ reservation.Scope, u worker.Unanswered) bool { return !approvals.Cover(u.ID, u.SentAtMS) })
+
+	errs := []error{err, errApprovals}
 
 	for index, g := range d.groups(rescued, nil) {
 		dropped, err := g.tooManyDropped(ctx, checked[index])

@@ -192,28 +192,35 @@ func (a *Approver) compare(ctx context.Context, w *work) error {
 		s := w.subjects[r.ID]
 		r.Before = Values{World: s.world(), Stock: before}
 		r.After = r.Before
-		if r.Action == None {
-			continue
-		}
-
-		now := a.propose(s)
-		moved := r.Expected.moved(r.Before.World)
-
-		switch {
-		case r.Action.endsAs(r.Before.Status), r.Action == Fence && r.Before.Claim == reservation.OutcomeFenced:
-			r.set(Already, texts.Say("approval.already", "status", cmp.Or(string(r.Before.Status), string(r.Before.Claim))))
-		case r.Action == Resend && r.Before.Orders == reservation.OrderExists:
-			r.set(Already, texts.Say("approval.ordered"))
-		case !moved.IsZero():
-			r.set(Outdated, moved)
-		case now.Action != r.Action:
-			r.set(Outdated, texts.Clauses(changed("action", r.Action, now.Action), now.Why))
-		default:
-			r.Outcome = "" // it is due
+		if r.Action != None {
+			w.compareOne(r, a.propose(s))
 		}
 	}
 
 	return nil
+}
+
+// compareOne leaves a result without an outcome if its proposal still holds. now is what would be proposed now.
+func (w *work) compareOne(r *Result, now Proposal) {
+	moved := r.Expected.moved(r.Before.World)
+	silent := w.plan.releasesSilent(r.Action)
+
+	switch {
+	case r.Action.endsAs(r.Before.Status), r.Action == Fence && r.Before.Claim == reservation.OutcomeFenced:
+		r.set(Already, texts.Say("approval.already", "status", cmp.Or(string(r.Before.Status), string(r.Before.Claim))))
+	case r.Action == Resend && r.Before.Orders == reservation.OrderExists:
+		r.set(Already, texts.Say("approval.ordered"))
+	case silent && r.Before.Orders == reservation.OrderExists:
+		r.set(Outdated, texts.Say("approval.ordered_first"))
+	case silent && r.Before.Orders == reservation.OrderRejected: // the daemon releases it within seconds
+		r.set(Already, texts.Say("approval.fence_lost"))
+	case !moved.IsZero() && !silent:
+		r.set(Outdated, moved)
+	case now.Action != r.Action:
+		r.set(Outdated, texts.Clauses(changed("action", r.Action, now.Action), now.Why))
+	default:
+		r.Outcome = "" // it is due
+	}
 }
 
 // due returns the results that have no outcome yet.
@@ -263,9 +270,18 @@ func (a *Approver) readAfter(ctx context.Context, w *work, due []*Result) {
 		if allResent && a.remedy.readsMessages {
 			r.After.Message = reservation.MessagePending
 		}
-		if r.Outcome != Applied && r.Outcome != Failed && r.Action.endsAs(r.After.Status) {
-			r.set(Already, texts.Named(texts.Say("approval.faster"), string(r.After.Status)))
-		}
+		w.explainLoss(r)
+	}
+}
+
+// explainLoss says who was faster, if the state after an action that had no effect shows it.
+func (w *work) explainLoss(r *Result) {
+	switch {
+	case r.Outcome == Applied, r.Outcome == Failed:
+	case r.Action.endsAs(r.After.Status):
+		r.set(Already, texts.Named(texts.Say("approval.faster"), string(r.After.Status)))
+	case w.plan.releasesSilent(r.Action) && r.After.Orders == reservation.OrderExists:
+		r.set(Outdated, texts.Say("approval.ordered_first"))
 	}
 }
 
@@ -316,7 +332,7 @@ func (a *Approver) finishOne(ctx context.Context, plan Plan, r *Result, now *Pro
 // mayBeOver reports whether the report leaves nothing to do, as far as it shows.
 func (a *Approver) mayBeOver(ctx context.Context, report Report) bool {
 	counts := report.Counts()
-	if done := counts[Applied] + counts[Already]; done > 0 && done == len(report.Results) {
+	if done := report.Finished(); done > 0 && done == len(report.Results) {
 		return true
 	}
 	// A search that finds all buyers may also end the task with nothing done. The bucket must still exist, since one that

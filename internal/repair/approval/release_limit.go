@@ -1,13 +1,17 @@
 package approval
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/texts"
+	"github.com/seckill/reconciler/reservation"
 )
 
-// InFlight is a reservation that was sent before an approval's cut-off, and whose message is not consumed yet. The
-// approval covers it if it turns out to be silent.
+// InFlight is a reservation that was sent before an approval's cut-off, and whose message is not consumed yet, or only just. The
+// approval covers it if it is silent at its expiry.
 type InFlight struct {
 	ID       string
 	CutoffMS int64
@@ -46,6 +50,46 @@ func ShareMax(plans []Plan, limit int) {
 // no bound.
 func (sel Selection) ResendsSilent(t pgstore.Task) bool {
 	return sel.Action == Resend && t.HaltsByLimit()
+}
+
+// releasesSilent reports whether an action releases a reservation behind a halt. Such an approval is about the buyers, and
+// not about their evidence, which the daemon's own resends keep changing. The fence decides whether an order came first.
+func (p Plan) releasesSilent(action Action) bool {
+	return action == Release && remedyOf(p.Task).beyondLimit
+}
+
+// restoreAnswered gives the release that was shown back to the silent reservations that have been answered since, so that
+// they do not void the approval of the others.
+func (p Plan) restoreAnswered() {
+	if !p.releasesSilent(cmp.Or(p.Selection.Action, Release)) {
+		return
+	}
+
+	answers := []reservation.OrderState{reservation.OrderExists, reservation.OrderRejected, reservation.OrderFenced}
+	for i, one := range p.Proposals {
+		if one.Action == None && slices.Contains(answers, one.Expected.Orders) {
+			p.Proposals[i].Action = Release
+			p.Proposals[i].Does = describeDeclined(Release)
+			p.Proposals[i].Why = texts.Text{}
+		}
+	}
+}
+
+// OrderedFirst counts the silent buyers who keep their purchase, because their order came before the approved release.
+func (r Report) OrderedFirst() (n int) {
+	for _, one := range r.Results {
+		if r.Plan.releasesSilent(one.Action) && one.After.Orders == reservation.OrderExists && one.Outcome == Outdated {
+			n++
+		}
+	}
+
+	return n
+}
+
+// Finished counts the results that need no further approval.
+func (r Report) Finished() int {
+	counts := r.Counts()
+	return counts[Applied] + counts[Already] + r.OrderedFirst()
 }
 
 // AwaitsOrders reports whether such a resend has succeeded. Its task stays open until the orders arrive.

@@ -47,7 +47,7 @@ func (a *Approver) findDeclined(ctx context.Context, plan *Plan) error {
 
 	f := search{approver: a, plan: plan, belongs: func(s subject, p Proposal) (belongs, known bool) {
 		// A release with a stated maximum also covers queued messages, which would otherwise halt the bucket again.
-		if a.chosen != Resend && plan.Selection.Many && s.inFlight() {
+		if a.chosen != Resend && plan.Selection.Many && (s.inFlight() || a.justSent(s)) {
 			plan.InFlight = append(plan.InFlight, InFlight{s.ID, s.cutoffMS()})
 		}
 
@@ -128,7 +128,13 @@ func (s subject) onItsWay() bool {
 	return !s.messages.Unread() && !slices.Contains(arrived, s.messages.State)
 }
 
-// releaseDue is false while the buyer may still get an order.
+// justSent reports whether a consumer that acknowledges before it orders may still be working on the first message.
+func (a *Approver) justSent(s subject) bool {
+	settledMS := s.Reservation.AwaitedSinceMS() + a.policy.Settle.Milliseconds()
+	return s.awaitsDecision() && !s.Reservation.Repeated() && s.nowMS < settledMS
+}
+
+// releaseDue is false while an approval that waits for the expiry still gives the buyer a chance.
 func (s subject) releaseDue() bool {
 	return (expired(s.Member, s.nowMS) && !s.repeatOnItsWay()) || s.Reservation.Status == reservation.StatusRejected
 }
@@ -144,34 +150,44 @@ func (a *Approver) declined(s subject) (Action, texts.Text) {
 	switch {
 	case a.chosen == Resend && s.awaitsDecision():
 		return a.resendable(s)
+	case a.chosen != Resend && s.fencedAsSilent(): // an interrupted approval has left its unit behind
+		return Release, texts.Text{}
 	case s.approved && !s.releaseDue():
 		return None, texts.Say("approval.at_expiry")
 	case a.chosen != Resend && s.unanswered() && s.repeatUnconsumed(): // the halt counts it, so the decision must cover it
 		return Release, texts.Text{}
-	case a.chosen == Resend, action.Verb != reservation.VerbRelease || !consumed:
+	case a.chosen == Resend, a.justSent(s), action.Verb != reservation.VerbRelease || !consumed:
 		return s.notNeeded(reservation.Decide(a.input(s)))
 	default:
 		return Release, texts.Text{}
 	}
 }
 
-// releaseDeclined releases the expired and the rejected reservations. For the others it only records the approval,
-// and the daemon releases them if they expire without an order.
+// fencedAsSilent reports whether a silent reservation has its fence, and still holds its unit.
+func (s subject) fencedAsSilent() bool {
+	fenced := s.orders.State == reservation.OrderFenced && s.orders.Reason == worker.CauseConsumed
+	return fenced && readable(s.Member) && !s.Reservation.Status.Terminal()
+}
+
+// releaseDeclined fences and releases at once, even before the expiry. The operator may tell the buyers now, so no resend
+// may give them an order afterwards.
+//
+// The approval of a release that has failed is withdrawn. It would otherwise lift the halt, and keep the reservation out
+// of the next preview.
 func (a *Approver) releaseDeclined(ctx context.Context, w *work, results []*Result) {
-	var due, later []*Result
+	releaseStep(worker.CauseConsumed).run(a, ctx, w, results)
+
+	withdrawn := pgstore.Approvals{}
 	for _, r := range results {
-		if w.subjects[r.ID].releaseDue() {
-			due = append(due, r)
-		} else {
-			later = append(later, r)
+		if (r.Outcome == Refused || r.Outcome == Failed) && !w.subjects[r.ID].approved {
+			withdrawn[r.ID] = pgstore.CoversNoSend
 		}
 	}
 
-	for _, r := range a.exempt(ctx, w, later) {
-		r.set(Applied, texts.Say("approval.at_expiry"))
-	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), afterLimit)
+	defer cancel()
 
-	releaseStep(worker.CauseConsumed).run(a, ctx, w, due)
+	_ = a.postgres.Tasks.ApproveReleases(ctx, w.plan.Task.ID, withdrawn) // if this fails too, they are released at their expiry
 }
 
 // applyDeclined carries out the proposals. If any was applied, it also approves the release of the in-flight reservations.

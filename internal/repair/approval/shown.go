@@ -36,13 +36,17 @@ func (p Plan) Fingerprint() (string, error) {
 	}
 
 	ids := make([]string, 0, len(due))
-	for _, p := range due {
-		expected, err := json.Marshal(p.Expected)
-		if err != nil {
-			return "", fmt.Errorf("encode the proposal for %s: %w", p.ID, err)
+	for _, one := range due {
+		if p.releasesSilent(one.Action) {
+			one.Expected = World{}
 		}
-		fmt.Fprintf(sum, "%s %s %s\n", p.ID, p.Action, expected)
-		ids = append(ids, url.PathEscape(p.ID)) // a request's id may hold a comma
+
+		expected, err := json.Marshal(one.Expected)
+		if err != nil {
+			return "", fmt.Errorf("encode the proposal for %s: %w", one.ID, err)
+		}
+		fmt.Fprintf(sum, "%s %s %s\n", one.ID, one.Action, expected)
+		ids = append(ids, url.PathEscape(one.ID)) // a request's id may hold a comma
 	}
 
 	var limit string
@@ -93,6 +97,7 @@ func (a *Approver) Shown(ctx context.Context, t pgstore.Task, action Action, fin
 	}
 
 	plan.restoreLimit(fingerprint)
+	plan.restoreAnswered()
 	now, err := plan.Fingerprint()
 	if err == nil && now != fingerprint && remedyOf(t).exemptWithMax {
 		// Whether the operator stated a maximum is part of the hash, but cannot be read from it. Try the other possibility.

@@ -249,6 +249,9 @@ audited_units_released:
 audited_version_registered:
   en: Sale created
   zh: 创建版本
+audited_version_replaced:
+  en: Campaign replaced
+  zh: 替换活动
 audited_stock_layout_stated:
   en: Stock layout stated
   zh: 声明库存布局
@@ -1200,6 +1203,10 @@ orders_unread:
 other_rounds:
   en: 'Not counted, because no roll joins them with this campaign:'
   zh: 以下版本不是由本场活动切换而来，未计入：
+ordered_first:
+  en: '{n} buyers keep their purchase, because their orders came first.'
+  one: 1 buyer keeps the purchase, because the order came first.
+  zh: 有 {n} 位用户已抢先成单，其购买保留。
 outcome:
   en: Outcome
   zh: 结果

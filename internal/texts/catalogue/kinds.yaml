@@ -34,10 +34,10 @@ release_storm:
         the consumer does not acknowledge messages on errors.
       zh: 订单生成后任务会自动关闭。若仍无订单，请确认消费组内所有实例订阅的 Tag 一致，且消费者没有在出错时照样确认消息。
     - en: >-
-        If the consumer declined these buyers deliberately, release their reservations as they expire: `reconciler
+        If the consumer declined these buyers deliberately, release their reservations now: `reconciler
         task approve --kind release_storm --activity {activity} --max N --reason "what you found"`. `--max` limits how many,
         and `--dry-run` lists them first.
-      zh: 如果消费者是有意拒绝这些用户，可批准在过期时释放其预占：`reconciler task approve --kind release_storm --activity {activity} --max N --reason "排查结论"`。`--max` 限定最多条数，`--dry-run` 可先查看清单。
+      zh: 如果消费者是有意拒绝这些用户，可批准立即释放其预占：`reconciler task approve --kind release_storm --activity {activity} --max N --reason "排查结论"`。`--max` 限定最多条数，`--dry-run` 可先查看清单。
     - en: >-
         Otherwise, and only when you know why the orders are missing, allow another batch of releases: `reconciler task resolve {task}
         --reason "what you found"`.

@@ -150,8 +150,11 @@ approval.resend_unchecked:
   en: The daemon's message could not be compared with the gateway's. If these buyers get no order, run `reconciler doctor`.
   zh: 未能比对守护进程与网关的消息。如果这些用户仍未成单，请执行 `reconciler doctor`。
 approval.release_silent:
-  en: once the reservation has expired, block any order for it and release its unit; the buyer loses the purchase
-  zh: 预占过期后设禁单标记并回补库存；该用户将失去本次购买
+  en: block any order for it now and release its unit; the buyer loses the purchase, unless an order comes first
+  zh: 立即设禁单标记并回补库存；除非已抢先成单，该用户将失去本次购买
+approval.ordered_first:
+  en: its order came first, so the buyer keeps the purchase
+  zh: 已抢先成单，该用户的购买保留
 approval.at_expiry:
   en: approved; the daemon releases it at its expiry unless an order arrives
   zh: 已批准；若仍未成单，守护进程将在过期时释放

@@ -557,7 +557,7 @@
 
 - name: approve something else than was shown
   file: internal/repair/approval/apply.go
-  find: 'case !moved.IsZero():'
+  find: 'case !moved.IsZero() && !silent:'
   replace: "case false:"
   package: internal/repair/approval
   test: TestTheWorldMovesBetweenShowAndApprove

@@ -16,22 +16,31 @@ func TestSilence(t *testing.T) {
 		"the rules in force":            {model: m{}},
 		"only the walk counts":          {breaks: "unapproved", model: m{noCheckBeforeRelease: true}},
 		"a resend lifts the halt":       {breaks: "unapproved", model: m{resendLifts: true}},
-		"an approval releases at once":  {breaks: "before its expiry", model: m{releasesAtOnce: true}},
+		"an approval waits":             {breaks: "is undone", model: m{waitsForExpiry: true}},
+		"an approval fences a queue":    {breaks: "before its expiry", model: m{fencesQueued: true}},
+		"an approval needs no fence":    {breaks: "order came first", model: m{overridesOrder: true}},
 		"approved buyers count again":   {breaks: "asked twice", model: m{countsApproved: true}},
 		"a low count closes every task": {breaks: "unapproved", model: m{closesOnCount: true}},
 	})
 }
 
 type silenceRules struct {
-	noCheckBeforeRelease, resendLifts, releasesAtOnce, countsApproved, closesOnCount bool // planted faults
+	// These are planted faults.
+	noCheckBeforeRelease, resendLifts, countsApproved, closesOnCount bool
+	waitsForExpiry, fencesQueued, overridesOrder                     bool
 }
 
 type silentBuyer struct {
 	claim                             claim
 	queued, expired, halted, approved bool
+
+	repeated bool // only the copy of an early resend is queued, which hides no silence
+	listed   bool // a preview has shown the buyer as silent
+	toldLost bool // an approval's result has said that the buyer loses the purchase
+	ordered  bool
 }
 
-func (b silentBuyer) silent() bool { return b.claim == unclaimed && !b.queued }
+func (b silentBuyer) silent() bool { return b.claim == unclaimed && (!b.queued || b.repeated) }
 
 type silentActivity [3]silentBuyer
 
@@ -60,9 +69,12 @@ func (m silenceRules) next(s *steps[silentActivity]) {
 		s.try("expire", names[i], func(a *silentActivity) { a[i].expired = true })
 		if b.queued && b.claim == unclaimed {
 			s.try("drop", names[i], func(a *silentActivity) { a[i].queued = false })
-			s.try("order", names[i], func(a *silentActivity) { a[i].claim = claimOrder })
+			s.try("order", names[i], func(a *silentActivity) {
+				a[i].claim = claimOrder
+				a[i].ordered = true
+			})
 		}
-		if b.silent() && b.expired {
+		if b.silent() && !b.queued && b.expired {
 			s.try("row 14", names[i], func(a *silentActivity) {
 				if !m.noCheckBeforeRelease {
 					m.review(a)
@@ -73,14 +85,60 @@ func (m silenceRules) next(s *steps[silentActivity]) {
 			})
 		}
 		if b.silent() && b.halted {
-			s.try("resend", names[i], func(a *silentActivity) { a[i].queued, a[i].halted = true, !m.resendLifts })
-			s.try("approve", names[i], func(a *silentActivity) {
-				a[i].approved, a[i].halted = true, false
-				if m.releasesAtOnce {
-					a[i].claim = claimFenced
-				}
+			s.try("resend", names[i], func(a *silentActivity) {
+				a[i].queued = true
+				a[i].repeated = false
+				a[i].halted = !m.resendLifts
 			})
 		}
+		if i == 0 { // the other buyers only have to reach the limit
+			m.beforeExpiry(s, i)
+		} else if b.silent() && b.halted {
+			s.try("preview and approve", names[i], func(a *silentActivity) { m.approve(&a[i]) })
+		}
+	}
+}
+
+// beforeExpiry lets an early resend, and so an order, come between a preview and its approval.
+func (m silenceRules) beforeExpiry(s *steps[silentActivity], i int) {
+	b := s.from[i]
+
+	if b.silent() && !b.expired {
+		s.try("early resend", names[i], func(a *silentActivity) {
+			a[i].queued = true
+			a[i].repeated = true
+		})
+	}
+	if b.silent() && b.halted {
+		s.try("preview", names[i], func(a *silentActivity) { a[i].listed = true })
+	}
+	if b.listed {
+		s.try("approve", names[i], func(a *silentActivity) { m.approve(&a[i]) })
+	}
+
+	if b.claim == unclaimed && !b.silent() && !b.listed {
+		s.try("approve in flight", names[i], func(a *silentActivity) {
+			a[i].approved = true
+			a[i].halted = false
+			if m.fencesQueued {
+				a[i].claim = claimFenced
+			}
+		})
+	}
+}
+
+// approve fences a listed buyer, unless an order came first.
+func (m silenceRules) approve(b *silentBuyer) {
+	b.listed = true
+	b.approved = true
+	b.halted = false
+	if b.claim == claimOrder && !m.overridesOrder {
+		return
+	}
+
+	b.toldLost = true
+	if !m.waitsForExpiry {
+		b.claim = claimFenced
 	}
 }
 
@@ -89,8 +147,12 @@ func (silenceRules) violation(a silentActivity) string {
 		switch {
 		case b.claim == claimFenced && !b.approved:
 			return "an unapproved release"
-		case b.claim == claimFenced && !b.expired:
-			return "a reservation is released before its expiry"
+		case b.claim == claimFenced && b.ordered:
+			return "a reservation is released although its order came first"
+		case b.toldLost && b.ordered:
+			return "an approved release is undone"
+		case b.claim == claimFenced && !b.expired && !b.listed:
+			return "a reservation that no preview listed is released before its expiry"
 		case b.approved && b.halted:
 			return "the operator is asked twice"
 		}
