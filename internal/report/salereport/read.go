@@ -99,7 +99,7 @@ func (r *Reader) Read(ctx context.Context, q Query) (*Report, error) {
 		a.SKUs, a.Verdict = append(a.SKUs, sku), worse(a.Verdict, sku.Verdict)
 	}
 	a.Total, a.Timeline = total.figures(), timeline.Read(ctx, r.Postgres, buckets).Timeline
-	a.countDecisions()
+	a.countDecisions(readings)
 	return a, nil
 }
 

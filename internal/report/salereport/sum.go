@@ -126,17 +126,36 @@ func (s *skuReading) sum(decisions []pgstore.Decision, restores pgstore.Restores
 }
 
 // countDecisions counts one decision for each command, however many tasks, reservations and SKUs it has covered.
-func (a *Report) countDecisions() {
-	count := func(skuID string) figures.Count {
-		if decisions, known := a.Timeline.Decisions(skuID); known {
-			return figures.Count(len(decisions))
+// The rebuild of a drained version is no part of the sale, so such a SKU counts only the decisions that it lists.
+func (a *Report) countDecisions(readings []*skuReading) {
+	decisions, known := a.Timeline.Decisions()
+	counted := make([]bool, len(decisions))
+
+	for i := range a.SKUs {
+		sku := &a.SKUs[i]
+		frozen := len(readings[i].audited().Before) > 0
+
+		for n, e := range decisions {
+			listed := slices.ContainsFunc(sku.Decisions, func(d Decision) bool { return d.Actor == e.Actor && !d.Last.Before(e.At) })
+			if slices.Contains(e.SKUs, sku.SKUID) && (listed || !frozen) {
+				sku.Daemon.Decided++
+				counted[n] = true
+			}
 		}
-		return figures.Unknown
+
+		if !known {
+			sku.Daemon.Decided = figures.Unknown
+		}
 	}
 
-	a.Total.Daemon.Decided = count("")
-	for i, sku := range a.SKUs {
-		a.SKUs[i].Daemon.Decided = count(sku.SKUID)
+	for n, e := range decisions {
+		if counted[n] || len(e.SKUs) == 0 {
+			a.Total.Daemon.Decided++
+		}
+	}
+
+	if !known {
+		a.Total.Daemon.Decided = figures.Unknown
 	}
 }
 

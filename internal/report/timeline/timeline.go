@@ -102,11 +102,10 @@ func (t Timeline) AtMost(n int) []Event {
 	return kept[max(excess, 0):]
 }
 
-// Decisions lists the commands that decided tasks of the SKU, or of any SKU if it is empty. known is false if the audit
-// trail could not be read.
-func (t Timeline) Decisions(skuID string) (decisions []Event, known bool) {
+// Decisions lists the commands that decided tasks. known is false if the audit trail could not be read.
+func (t Timeline) Decisions() (decisions []Event, known bool) {
 	for _, e := range t.Events {
-		if e.Kind == Decision && (skuID == "" || slices.Contains(e.SKUs, skuID)) {
+		if e.Kind == Decision {
 			decisions = append(decisions, e)
 		}
 	}

@@ -376,7 +376,7 @@ func TestEvents(t *testing.T) {
 			if diff := cmp.Diff(c.want, got); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
-			if decisions, _ := (timeline.Timeline{Events: events}).Decisions(""); len(decisions) != c.decisions {
+			if decisions, _ := (timeline.Timeline{Events: events}).Decisions(); len(decisions) != c.decisions {
 				t.Errorf("%d decisions, want %d", len(decisions), c.decisions)
 			}
 			slices.Reverse(f.Entries)

@@ -27,7 +27,7 @@ func (s *Statement) addTimeline(t timeline.Timeline) {
 
 func (s *Statement) addDecisions(t timeline.Timeline) {
 	section := Section{Heading: s.word("account.decisions"), Header: slices.Concat(s.words("timeline.time"), []string{"SKU"}, s.words("account.task", "account.decision"))}
-	decisions, _ := t.Decisions("")
+	decisions, _ := t.Decisions()
 	for _, e := range decisions {
 		skus := strings.Join(e.SKUs, ", ")
 		if len(e.SKUs) > 1 {
