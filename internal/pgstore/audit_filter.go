@@ -130,8 +130,18 @@ func (f AuditFilter) withIDsOfPeriod(ctx context.Context, tx pgx.Tx) (AuditFilte
 			UNION ALL SELECT earlier.hour, earlier.id FROM h, LATERAL (`+hours+` < h.hour`+newest+`) AS earlier)
 		SELECT coalesce(min(oldest.id), 0), coalesce(max(h.id), 0) FROM h, LATERAL (
 			SELECT id FROM seckill.audit_log WHERE `+auditHour+` >= h.hour ORDER BY `+auditHour+`, id LIMIT 1) AS oldest`,
-		f.Since.Add(-time.Hour), f.Until.Add(maxAuditDelay), f.Until.IsZero()).Scan(&first, &last)
+		f.Since.Add(-time.Hour), f.writtenUntil(), f.Until.IsZero()).Scan(&first, &last)
 	f.After, f.Before = max(f.After, first-1), min(cmp.Or(f.Before, math.MaxInt64), last+1)
 	f.narrowed = true
 	return f, err
+}
+
+// writtenUntil is the time by which the period's entries were written. Only a search for releases allows for late ones
+// beyond the period's last hour, because it would otherwise read all that hour's entries in vain.
+func (f AuditFilter) writtenUntil() time.Time {
+	if f.Action == ActionReleased {
+		return f.Until.Add(maxAuditDelay)
+	}
+
+	return f.Until
 }

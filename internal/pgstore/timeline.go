@@ -162,7 +162,7 @@ func (s *Store) ActivityRecords(ctx context.Context, scopes []RegisteredScope) (
 		if r.Entries, err = withExactReturns(ctx, tx, span, r.Entries); err != nil {
 			return err
 		}
-		if r.Entries, err = withLatePayments(ctx, tx, span, r.Entries); err != nil {
+		if r.Entries, err = withLatePayments(ctx, tx, r.Entries); err != nil {
 			return err
 		}
 		if r.Claims, err = claimGroups(ctx, tx, span); err != nil {

@@ -2,6 +2,7 @@ package pgstore
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -61,19 +62,13 @@ func readVoidReturns(ctx context.Context, db querier, span activitySpan, restore
 
 // withLatePayments moves the repairs for orders that were paid late into groups of their own. A reconciliation takes such
 // an order for a lost reservation, because its return has deleted the record. The rule is that of [SaleReports.Restores].
-func withLatePayments(ctx context.Context, db querier, span activitySpan, groups []AuditGroup) ([]AuditGroup, error) {
-	restores := map[string][]int{} // the indexes of the groups, by bucket
-	for i, g := range groups {
-		if g.Kind == reconcile.CheckLostReservation && g.Variant == VariantRepaired {
-			restores[g.Place] = append(restores[g.Place], i)
-		}
-	}
-
-	if len(restores) == 0 || !slices.ContainsFunc(groups, func(g AuditGroup) bool { return g.Action == "return" }) {
+func withLatePayments(ctx context.Context, db querier, groups []AuditGroup) ([]AuditGroup, error) {
+	restores := restoresBesideReturns(groups)
+	if len(restores) == 0 {
 		return groups, nil
 	}
 
-	repairs, err := readLateRepairs(ctx, db, span)
+	repairs, err := readLateRepairs(ctx, db, slices.Collect(maps.Keys(restores)))
 	for _, r := range repairs {
 		at := slices.IndexFunc(restores[r.Scope], func(i int) bool {
 			return groups[i].Actor == r.Actor && groups[i].FirstID <= r.EntryID && r.EntryID <= groups[i].LastID
@@ -100,13 +95,38 @@ type lateRepair struct {
 	EntryID      int64
 }
 
-func readLateRepairs(ctx context.Context, db querier, span activitySpan) ([]lateRepair, error) {
+// restoresBesideReturns returns the indexes of the groups of restores, for each bucket that also has returns. It leaves
+// out those of rebuilds, so that their many entries are not read again.
+func restoresBesideReturns(groups []AuditGroup) map[string][]int {
+	hasReturns := map[string]bool{}
+	rebuilds := map[string]bool{} // by command
+
+	for _, g := range groups {
+		switch g.Action {
+		case "return":
+			hasReturns[g.Place] = true
+		case "rebuild_started":
+			rebuilds[g.CommandID] = g.CommandID != ""
+		}
+	}
+
+	restores := map[string][]int{}
+	for i, g := range groups {
+		if g.Kind == reconcile.CheckLostReservation && g.Variant == VariantRepaired && hasReturns[g.Place] && !rebuilds[g.CommandID] {
+			restores[g.Place] = append(restores[g.Place], i)
+		}
+	}
+
+	return restores
+}
+
+func readLateRepairs(ctx context.Context, db querier, tags []string) ([]lateRepair, error) {
 	return query(ctx, db, pgx.RowToStructByPos[lateRepair], `
 		WITH returned AS MATERIALIZED (
 			SELECT jsonb_object_agg(reservation, first_id) AS first_ids FROM (
 				SELECT reservation, min(id) AS first_id FROM seckill.audit_log, jsonb_array_elements_text(detail -> 'reservations') AS reservation
-				WHERE `+auditActivity+` = $1 AND at >= $2 AND action = 'return' GROUP BY reservation) AS returns)
+				WHERE scope = ANY ($1) AND action = 'return' GROUP BY reservation) AS returns)
 		SELECT scope, actor, id FROM seckill.audit_log
-		WHERE `+auditActivity+` = $1 AND at >= $2 AND `+restoredByRepair+` AND detail ? 'check' AND reason <> '`+ReasonRebuilt+`'
-		  AND ((SELECT first_ids FROM returned) ->> subject)::bigint < id`, span.activityID, span.since)
+		WHERE scope = ANY ($1) AND `+restoredByRepair+` AND detail ? 'check' AND reason <> '`+ReasonRebuilt+`'
+		  AND ((SELECT first_ids FROM returned) ->> subject)::bigint < id`, tags)
 }

@@ -30,6 +30,7 @@ func TestATimelineReadsEachRecordOnce(t *testing.T) {
 		SELECT id, id, id, activity_id, sku_id, 1, 0, id, 'PAID'`+each, ordersEach)
 	s.exec(`INSERT INTO seckill.reservation_claim (reservation_id, outcome, activity_id, sku_id, activity_version, bucket_id, reason)
 		SELECT 'lost-' || id, 'FENCED', activity_id, sku_id, 1, 0, 'message_lost'`+each, ordersEach/10)
+	s.exec(`INSERT INTO seckill.audit_log (actor, action, scope, command_id) SELECT 'ann', 'rebuild_started', tag, 'rebuild'`+each, 1)
 	s.exec(`INSERT INTO seckill.audit_log (actor, action, scope, subject, command_id, detail)
 		SELECT 'ann', 'repair_ended', tag, id, 'rebuild', '{"check": "lost_reservation", "outcome": "done: restore"}'`+each, ordersEach)
 	s.exec(`INSERT INTO seckill.audit_log (actor, action, scope) SELECT 'bob', 'scope_hold', 'a:other' || n || ':s:s:v:1:b:0'`+each, 9*ordersEach)
