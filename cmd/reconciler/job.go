@@ -105,7 +105,7 @@ func newJobPause(a *app) *cobra.Command {
 		Short:   "Pause a job's scheduled runs, even across restarts",
 		Example: `  reconciler job pause fencer --reason "consumer is being replaced"`,
 	}
-	return jobChange(a, cmd, pgstore.Jobs.Pause)
+	return jobChange(a, cmd, true, pgstore.Jobs.Pause)
 }
 
 func newJobResume(a *app) *cobra.Command {
@@ -114,11 +114,11 @@ func newJobResume(a *app) *cobra.Command {
 		Short:   "Resume a paused job",
 		Example: "  reconciler job resume fencer",
 	}
-	return jobChange(a, cmd, pgstore.Jobs.Resume)
+	return jobChange(a, cmd, false, pgstore.Jobs.Resume)
 }
 
 // jobChange completes a command that changes one job and shows it.
-func jobChange(a *app, cmd *cobra.Command, change func(jobs pgstore.Jobs, ctx context.Context, name, actor, reason string) error) *cobra.Command {
+func jobChange(a *app, cmd *cobra.Command, pauses bool, change func(jobs pgstore.Jobs, ctx context.Context, name, actor, reason string) error) *cobra.Command {
 	cmd.Args = args("NAME")
 	by := actFlags(cmd)
 	out := outputFlag(a, cmd)
@@ -127,9 +127,16 @@ func jobChange(a *app, cmd *cobra.Command, change func(jobs pgstore.Jobs, ctx co
 			return err
 		}
 		return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
+			before, err := findJob(ctx, store, args[0])
+			if err != nil {
+				return err
+			}
 			if err := change(store.Jobs, ctx, args[0], by.actor, by.reason); err != nil {
 				return err
 			}
+
+			a.tellAlreadySo(before.Paused == pauses)
+
 			return printJob(ctx, store, out, args[0])
 		})
 	}

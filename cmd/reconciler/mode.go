@@ -73,10 +73,17 @@ func newModeSet(a *app, to string) *cobra.Command {
 			return err
 		}
 		return a.withStore(cmd, func(ctx context.Context, store *pgstore.Store) error {
+			before, err := store.ModeSwitch(ctx)
+			if err != nil {
+				return err
+			}
 			now, err := a.mode(store).Set(ctx, to, by.actor, by.reason)
 			if err != nil {
 				return err
 			}
+
+			a.tellAlreadySo(before.Mode == to)
+
 			return printMode(out, now)
 		})
 	}

@@ -176,7 +176,10 @@ func (a *app) confirmSlips(ctx context.Context, slips []string, sure bool) error
 }
 
 // consent is the flags that answer a question beforehand.
-type consent struct{ dryRun, yes, force bool }
+type consent struct {
+	dryRun, yes, force bool
+	outdated           bool // the operator has agreed to a preview that is out of date, and must see the new one
+}
 
 func consentFlags(cmd *cobra.Command, forceUsage string) *consent {
 	var c consent
@@ -202,7 +205,7 @@ func (a *app) asks(c *consent) bool { return !c.dryRun && !c.yes && !c.force && 
 
 // confirm returns nil if the change may be made.
 func (a *app) confirm(ctx context.Context, c *consent, q question) error {
-	needsYes := q.wholeActivity && !c.dryRun && !c.yes
+	needsYes := c.outdated || (q.wholeActivity && !c.dryRun && !c.yes)
 	if needsYes || q.cutsShort && a.asks(c) {
 		// Standard output is kept for the result.
 		if err := q.show(&result{a: &app{stdout: a.stderr, current: a.current}}); err != nil {

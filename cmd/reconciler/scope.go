@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -201,7 +202,7 @@ itself continues.`,
   reconciler sale hold --activity 10001 --sku 88001 --version 7 --bucket 0`,
 		Args: args(),
 	}
-	return scopeChange(a, cmd, pgstore.Registry.HoldScopes)
+	return scopeChange(a, cmd, true, pgstore.Registry.HoldScopes)
 }
 
 func newScopeUnhold(a *app) *cobra.Command {
@@ -211,12 +212,12 @@ func newScopeUnhold(a *app) *cobra.Command {
 		Example: "  reconciler sale unhold --activity 10001 --sku 88001 --version 7",
 		Args:    args(),
 	}
-	return scopeChange(a, cmd, pgstore.Registry.UnholdScopes)
+	return scopeChange(a, cmd, false, pgstore.Registry.UnholdScopes)
 }
 
 // scopeChange completes a command that changes scopes in the registry and shows
 // them.
-func scopeChange(a *app, cmd *cobra.Command,
+func scopeChange(a *app, cmd *cobra.Command, holds bool,
 	change func(registry pgstore.Registry, ctx context.Context, scopes []reservation.Scope, actor, reason string) error,
 ) *cobra.Command {
 	chosen := selectorFlags(cmd, true)
@@ -228,9 +229,16 @@ func scopeChange(a *app, cmd *cobra.Command,
 			if err != nil {
 				return err
 			}
+			before, err := store.Registry.ScopesOfAll(ctx, scopeFilters(scopes))
+			if err != nil {
+				return err
+			}
 			if err := change(store.Registry, ctx, scopes, by.actor, by.reason); err != nil {
 				return err
 			}
+
+			a.tellAlreadySo(!slices.ContainsFunc(before, func(b pgstore.RegisteredScope) bool { return (b.Hold != nil) != holds }))
+
 			return printScopes(ctx, store, out, chosen.filter())
 		})
 	}

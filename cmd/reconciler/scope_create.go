@@ -74,7 +74,7 @@ Use one bucket unless measurements show that a single Redis slot is the bottlene
   reconciler sale create --file skus.csv --activity 10001 --version 7 --starts now --ends +1h`,
 		Args: cobra.MatchAll(args(), requireCreationFlags),
 	}
-	addCreation(a, cmd, "activity `version`; it may be omitted only while the activity has no other", (*sales.Manager).Create)
+	addCreation(a, cmd, "activity `version`; it may be omitted only while the activity has no other", (*sales.Manager).Create, func(r sales.CreateRequest) sales.Subject { return r })
 
 	return cmd
 }
@@ -105,7 +105,7 @@ version, rebuild it like any lost sale.`,
   reconciler sale replace --file sale.yaml`,
 		Args: cobra.MatchAll(args(), requireCreationFlags),
 	}
-	addCreation(a, cmd, "the `version` to replace", (*sales.Manager).Replace)
+	addCreation(a, cmd, "the `version` to replace", (*sales.Manager).Replace, sales.CreateRequest.Replaced)
 
 	return cmd
 }
@@ -114,7 +114,7 @@ version, rebuild it like any lost sale.`,
 type creationAction func(*sales.Manager, context.Context, sales.CreateRequest) (sales.Creation, error)
 
 // addCreation gives a command the flags that describe versions, and has it pass them to the action.
-func addCreation(a *app, cmd *cobra.Command, versionUsage string, action creationAction) {
+func addCreation(a *app, cmd *cobra.Command, versionUsage string, action creationAction, subjectOf func(sales.CreateRequest) sales.Subject) {
 	var spec sales.Spec
 	var starts, ends sales.Instant
 	var from source
@@ -148,7 +148,13 @@ func addCreation(a *app, cmd *cobra.Command, versionUsage string, action creatio
 			review := func(preview sales.Creation) error { return a.reviewCreation(ctx, out, preview, from.list, agreed) }
 			request := sales.CreateRequest{Specs: specs, FromList: from.file != "", Force: agreed.force, ActionOptions: actionOptions(by, agreed, review)}
 
-			creation, err := a.createScopes(ctx, svc, action, request)
+			var creation sales.Creation
+			err := a.untilConfirmed(ctx, svc.Sales, agreed, subjectOf(request), func(seen sales.Basis) (err error) {
+				request.Seen = seen
+				creation, err = a.createScopes(ctx, svc, action, request)
+
+				return err
+			})
 			if err != nil || agreed.dryRun {
 				return err
 			}

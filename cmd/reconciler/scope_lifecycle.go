@@ -189,14 +189,22 @@ func (c *stateCommand) resume(ctx context.Context, svc *services.Services, _ con
 }
 
 func (c *stateCommand) closeSales(ctx context.Context, svc *services.Services, _ config.Config) error {
-	change, err := svc.Sales.Close(ctx, c.request(func(preview sales.StateChange) error {
+	request := c.request(func(preview sales.StateChange) error {
 		c.a.tellLeftOut(preview.Chosen)
 
 		return c.a.confirm(ctx, c.consent, question{
 			cutsShort: slices.ContainsFunc(preview.Sales, sales.Sale.Selling), wholeActivity: !c.sel.oneSKU(),
 			show: func(out *result) error { return printClosing(out, preview.Chosen, false) },
 		})
-	}))
+	})
+
+	var change sales.StateChange
+	err := c.a.untilConfirmed(ctx, svc.Sales, c.consent, request, func(seen sales.Basis) (err error) {
+		request.Seen = seen
+		change, err = svc.Sales.Close(ctx, request)
+
+		return err
+	})
 
 	switch {
 	case errors.Is(err, sales.ErrNoneLost):
@@ -458,8 +466,14 @@ func (r *rescheduling) run(ctx context.Context, a *app, svc *services.Services) 
 		})
 	}
 
-	change, err := svc.Sales.Reschedule(ctx, sales.RescheduleRequest{
-		Choice: r.sel.choice(), Times: r.times, Single: !whole, ActionOptions: actionOptions(r.by, r.consent, review),
+	request := sales.RescheduleRequest{Choice: r.sel.choice(), Times: r.times, Single: !whole, ActionOptions: actionOptions(r.by, r.consent, review)}
+
+	var change sales.ScheduleChange
+	err := a.untilConfirmed(ctx, svc.Sales, r.consent, request, func(seen sales.Basis) (err error) {
+		request.Seen = seen
+		change, err = svc.Sales.Reschedule(ctx, request)
+
+		return err
 	})
 	if err != nil {
 		if change.Plans == nil { // it was refused before the review

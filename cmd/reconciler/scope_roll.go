@@ -92,7 +92,7 @@ func newScopeRoll(a *app) *cobra.Command {
 				defer messages.Close()
 				r.Messages = messages
 			}
-			if err := a.checkRoll(ctx, svc, out, r, agreed); err != nil || agreed.dryRun {
+			if err := a.confirmRoll(ctx, svc, out, r, agreed); err != nil || agreed.dryRun {
 				return err
 			}
 			return a.roll(ctx, svc, out, r, by)
@@ -131,6 +131,19 @@ func (a *app) abortRoll(ctx context.Context, svc *services.Services, out *result
 	return showBuckets(ctx, svc, out, scopes)
 }
 
+// confirmRoll returns nil if the roll may begin.
+func (a *app) confirmRoll(ctx context.Context, svc *services.Services, out *result, r sales.Roll, c *consent) error {
+	activity := sales.Choice{ActivityID: r.ActivityID, AllVersions: true}
+
+	return a.untilConfirmed(ctx, svc.Sales, c, activity, func(seen sales.Basis) error {
+		if err := a.checkRoll(ctx, svc, out, r, c); err != nil {
+			return err
+		}
+
+		return svc.Sales.CheckBasis(ctx, seen, activity)
+	})
+}
+
 // checkRoll looks for typing errors in a roll, and asks. A dry run prints the plan.
 func (a *app) checkRoll(ctx context.Context, svc *services.Services, out *result, r sales.Roll, c *consent) error {
 	preview, err := svc.Sales.PreviewRoll(ctx, r)
@@ -145,7 +158,7 @@ func (a *app) checkRoll(ctx context.Context, svc *services.Services, out *result
 		a.warn(needs.In(a.language()))
 	}
 	var planned []sales.PlannedSKU
-	if c.dryRun || a.asks(c) {
+	if c.dryRun || c.outdated || a.asks(c) {
 		r.Note = func(text string) { a.warn(text) }
 		if planned, err = svc.Sales.PlanRoll(ctx, r); err != nil {
 			return err

@@ -14,7 +14,6 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/services"
-	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
 
@@ -112,7 +111,15 @@ func checkAdjustmentFlags(cmd *cobra.Command, follow bool, units int64) error {
 }
 
 func (a *app) adjustment(ctx context.Context, svc *services.Services, change func(context.Context, sales.Adjustment) (sales.Adjusted, error), s sales.Adjustment, out *result) error {
-	done, err := a.confirmedAdjustment(ctx, change, s)
+	var done sales.Adjusted
+	agreed := &consent{dryRun: s.DryRun, yes: s.Confirmed}
+	err := a.untilConfirmed(ctx, svc.Sales, agreed, s.Subject(), func(seen sales.Basis) (err error) {
+		s.Seen = seen
+		done, err = a.confirmedAdjustment(ctx, change, s, agreed)
+
+		return err
+	})
+
 	unfinished := errors.Is(err, sales.ErrAdjustmentUnfinished)
 	if err != nil && !unfinished && !errors.Is(err, sales.ErrAdjustmentShort) {
 		return refusal(err)
@@ -137,24 +144,32 @@ func (a *app) adjustment(ctx context.Context, svc *services.Services, change fun
 
 // confirmedAdjustment asks an operator about a withdrawal of withheld units. A script is refused, since it would sell the goods
 // that it means to keep.
-func (a *app) confirmedAdjustment(ctx context.Context, change func(context.Context, sales.Adjustment) (sales.Adjusted, error), s sales.Adjustment) (sales.Adjusted, error) {
-	done, err := change(ctx, s)
+func (a *app) confirmedAdjustment(
+	ctx context.Context, change func(context.Context, sales.Adjustment) (sales.Adjusted, error), s sales.Adjustment, c *consent,
+) (sales.Adjusted, error) {
+	trial := s
+	trial.DryRun = s.DryRun || c.outdated
+
+	done, err := change(ctx, trial)
 	unconfirmed := errors.Is(err, sales.ErrWithdrawsWithheld)
 	if unconfirmed && !a.canAsk() {
 		return done, fmt.Errorf("%w To withdraw %d all the same, add --yes", err, -s.Units)
 	}
 
+	q := question{show: func(out *result) error { return printAdjusted(out, trial, done, false) }}
 	if !done.Caution.IsZero() {
-		a.warn(done.Caution.In(a.language()))
+		q.slips = []string{done.Caution.In(a.language())}
 	}
-	if !unconfirmed {
+	if !unconfirmed && (err != nil || !c.outdated) {
+		a.warn(q.slips...)
 		return done, err
 	}
 
-	if !a.agreed(ctx, texts.Say("ask.anyway").In(a.language())) {
-		return done, errors.New("nothing was changed")
+	if err := a.confirm(ctx, c, q); err != nil {
+		return done, err
 	}
 	s.Confirmed = true
+
 	return change(ctx, s)
 }
 

@@ -26,6 +26,7 @@ type activityData struct {
 	Problems      []unread
 	Tasks         groupedTasks
 	Timeline      timelineData
+	Plan          plan // has only the current version, since every button leads to a preview
 }
 
 // activity shows what Redis knows even while PostgreSQL is down, as a sale's page does.
@@ -57,6 +58,7 @@ func (c *Console) activity(w http.ResponseWriter, r *http.Request) error {
 	data.Timeline = timelineOf(story, data.activityRow, query, c.translatorOf(r))
 	query.Set("show", cmp.Or(query.Get("show"), "all")) // here no sale is folded away as idle
 	data.List, data.Problems = listSales(activityPath(id), data.Sales, query), unreadBuckets(data.Sales)
+	data.Plan.Current = c.currentVersion(r.Context(), id)
 	c.render(w, r, http.StatusOK, "activity", &data)
 	return nil
 }

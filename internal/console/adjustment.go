@@ -30,7 +30,7 @@ type adjustmentData struct {
 }
 
 // adjustment previews a change of stock on GET and makes it on POST. The preview draws the request's id, so a form that
-// is sent twice changes the stock once.
+// is sent again after an outage finishes the same adjustment.
 func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
 	data, err := c.adjustmentOf(r)
 	if wrong, is := errors.AsType[fieldError](err); is && wrong.field == "units" || is && wrong.field == "reason" {
@@ -41,21 +41,46 @@ func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
 	if data.Request.DryRun {
-		data.Request.ID = transfer.NewID()
+		err = c.previewAdjustment(r, &data)
+	} else {
+		data.Adjusted, err = c.adjust(r.Context(), data.Request)
 	}
-	data.Adjusted, err = c.adjust(r.Context(), data.Request)
-	status := http.StatusOK
-	if err != nil {
-		status, data.Problem, data.NotRaised = statusOf(err), new(describeError(err)), errors.Is(err, pgstore.ErrTotalNotRaised)
-		// This attempt or an earlier one may have been committed. A new id would then change the stock twice.
-		data.Retry = !data.Request.DryRun && len(data.Rows) == 0
-		if data.Retry && (status >= http.StatusInternalServerError || down(err)) {
-			data.Problem = &pageError{Word: "supply_unknown", Detail: err.Error()}
-		}
+	if outdatedBy(err) != nil {
+		return err
 	}
-	c.render(w, r, status, "supply", &data)
+
+	c.render(w, r, data.failed(err), "supply", &data)
+
 	return nil
+}
+
+func (c *Console) previewAdjustment(r *http.Request, d *adjustmentData) (err error) {
+	d.Request.ID = transfer.NewID()
+	if d.Plan, err = c.planOf(&form{r: r}, d.Request.Subject()); err != nil {
+		return err
+	}
+	if d.Adjusted, err = c.adjust(r.Context(), d.Request); err != nil {
+		return err
+	}
+
+	return c.Daemon.MayChange(r.Context())
+}
+
+// failed is [step.fail], and decides whether the form is offered again.
+func (d *adjustmentData) failed(err error) (status int) {
+	status = d.fail(err)
+	d.NotRaised = errors.Is(err, pgstore.ErrTotalNotRaised)
+
+	// Unless the stock refuses it, this attempt or an earlier one may have been committed. A new id would then change the stock twice.
+	refused := errors.Is(err, transfer.ErrSupplyRefused) && !errors.Is(err, sales.ErrWithdrawsWithheld)
+	d.Retry = err != nil && !refused && !d.Request.DryRun && len(d.Rows) == 0
+	if d.Retry && (status >= http.StatusInternalServerError || down(err)) {
+		d.Problem = &pageError{Word: "supply_unknown", Detail: err.Error()}
+	}
+
+	return status
 }
 
 func (c *Console) adjust(ctx context.Context, request sales.Adjustment) (sales.Adjusted, error) {
@@ -93,6 +118,8 @@ func (c *Console) adjustmentOf(r *http.Request) (d adjustmentData, err error) {
 	}
 	s.ID, s.Actor, s.TotalRaised, s.DryRun, s.Reason = r.PostFormValue("id"), actorOf(r), f.flag("total_raised"), f.dryRun(), f.reason()
 	s.Confirmed = f.flag("force")
+	s.Seen = f.seen()
+	d.Plan.Basis = s.Seen // without the current version: a retry belongs to the version that may have been adjusted
 	f.check("id", nil, texts.CheckTyped("id", s.ID))
 	if f.text("bucket") != "" && isAPI(r) { // the page's form would not send it again
 		s.Bucket = new(f.number("bucket", ""))

@@ -20,7 +20,8 @@ func TestStockIsAddedAndWithdrawn(t *testing.T) {
 	reads(t, v.press(preview, "add", " "), "Enter a reason")
 	reads(t, v.page(s.versionPath()), "Available 200")
 	reads(t, v.press(preview, "add", "a second delivery"), "Stock adjusted")
-	reads(t, v.press(preview, "add", "a second delivery"), "adjusted only once")
+	reads(t, v.press(preview, "add", "a second delivery"), "Stock adjusted")
+	reads(t, v.press(preview, "add", "another reason"), "adjusted only once")
 	reads(t, v.press(v.page(form+"withdraw&units=20"), "withdraw", "damaged"), "Stock adjusted")
 	reads(t, v.page(s.versionPath()), "Available 230", "-10", "alice damaged", "+25", "alice a second delivery")
 	var total int

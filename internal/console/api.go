@@ -22,7 +22,7 @@ type (
 	scopeList struct {
 		Schema    int                  `json:"schema"`
 		Scopes    []apitypes.LiveScope `json:"scopes"`
-		AlreadySo bool                 `json:"already_so,omitempty"` // of a pause, resume or close
+		AlreadySo bool                 `json:"already_so,omitempty"` // of a change
 		Warnings  []string             `json:"warnings,omitempty"`
 	}
 	taskList struct {
@@ -167,22 +167,19 @@ func (c *Console) apiDecide(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (c *Console) apiChangeJob(w http.ResponseWriter, r *http.Request) error {
-	if err := c.applyToJob(r); err != nil {
+	if _, err := c.applyToJob(r); err != nil {
 		return err
 	}
 	return c.apiJobs(w, r)
 }
 
-func (c *Console) apiChangeActivity(w http.ResponseWriter, r *http.Request) error {
-	if err := c.holdActivity(r); err != nil {
+// apiChangeScopes makes the action that the request names, for a sale or for all versions of an activity.
+func (c *Console) apiChangeScopes(w http.ResponseWriter, r *http.Request) error {
+	d, err := buttonChange(r)
+	if err != nil {
 		return err
 	}
-	return c.apiScopes(w, r)
-}
-
-func (c *Console) apiChangeScopes(w http.ResponseWriter, r *http.Request) error {
-	d := &saleChange{Action: r.PostFormValue("action"), Single: true}
-	if _, err := c.applyToVersion(r, d); err != nil {
+	if err := c.applyChange(r, d); err != nil {
 		return err
 	}
 	return c.writeScopes(w, r, scopeList{AlreadySo: d.AlreadySo, Warnings: allWithRoutes(texts.InEnglish(d.Warnings))})

@@ -142,7 +142,7 @@ func (c *Console) saleRoutes() []route {
 	return []route{
 		{
 			id: "holdActivity", pattern: "POST /api/v1/activities/{activity}", summary: "Put an activity on hold, or lift the hold",
-			serve: c.apiChangeActivity, answer: scopeList{}, query: scopeFilter, body: []field{required("action", "What to do.", "hold", "unhold"), reasonField},
+			serve: c.apiChangeScopes, answer: scopeList{}, query: scopeFilter, body: []field{required("action", "What to do.", "hold", "unhold"), reasonField},
 		},
 		{
 			id: "changeVersion", pattern: "POST /api/v1/scopes/{activity}/{sku}/{version}", summary: "Hold, pause, resume or close a version, without a preview",

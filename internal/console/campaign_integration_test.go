@@ -70,9 +70,11 @@ func TestAnActivityIsChangedWholeOrInPart(t *testing.T) {
 	end := preview("close", url.Values{})
 	reads(t, end, "For 4 SKUs", "left unsold ≥ 299", "cannot be reopened")
 	s.sellToo("late")
+	end = v.press(end, "close", "over")
+	reads(t, end, "out of date", "For 5 SKUs")
+	s.wantScope("late", 7, lua.StateActive) // it was not in the preview
 	reads(t, v.press(end, "close", "over"), "The sale is closed")
 	s.wantScope("bread", 7, lua.StateClosed)
-	s.wantScope("late", 7, lua.StateActive) // it was not in the preview
 	for _, path := range []string{"/activities/none", page + "?version=9", page + "/close?sku=typo"} {
 		if status, _, _ := v.get(path); status != http.StatusNotFound {
 			t.Errorf("%s: %d", path, status)

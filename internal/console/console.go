@@ -3,6 +3,11 @@
 // Pages are rendered on the server and work without scripts. Pages, API and commands change things through the same
 // functions, so they leave the same audit trail. Ids and messages come from other programs: templates escape them.
 //
+// # Actions
+//
+// Every action of the pages is a plan, and is listed in [Console.actions]. Its preview shows the plan, and the form that
+// confirms it carries what the plan rests on. [Console.confirmation] applies it once, or shows a new preview.
+//
 // # The age of figures
 //
 // Counting orders is costly, so a page may reuse a count. It then says how old that is, and adds what Redis has sold since.
@@ -22,8 +27,8 @@ import (
 	"io/fs"
 	"log/slog"
 	"net/http"
-	"path"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
@@ -57,6 +62,7 @@ type Console struct {
 
 	saleReportTurn chan struct{} // held while a page reads a whole sale
 	rebuilds       rebuilds
+	unsettled      sync.Map // the forms whose end PostgreSQL was not told: see [Console.settleForm]
 	timelines      *timeline.Reader
 	rounds         roundsCache
 }
@@ -119,36 +125,13 @@ func (c *Console) Register(s Server) {
 	read("GET /jobs", c.jobs)
 	read("GET /audit", c.audit)
 	read("GET /", func(http.ResponseWriter, *http.Request) error { return errNoPage })
-	change("POST /scopes/{activity}/{sku}/{version}", c.changeVersion)
-	change("GET /scopes/{activity}/{sku}/{version}/supply", c.adjustment)
-	change("POST /scopes/{activity}/{sku}/{version}/supply", c.adjustment)
-	for _, page := range []string{
-		"GET /scopes/{activity}/{sku}/{version}/reschedule", "POST /scopes/{activity}/{sku}/{version}/reschedule",
-		"GET /scopes/{activity}/{sku}/{version}/close", "POST /scopes/{activity}/{sku}/{version}/close",
-		"GET /scopes/{activity}/{sku}/{version}/pause", "POST /scopes/{activity}/{sku}/{version}/pause",
-		"GET /scopes/{activity}/{sku}/{version}/resume", "POST /scopes/{activity}/{sku}/{version}/resume",
-		"GET /scopes/{activity}/{sku}/{version}/hold", "POST /scopes/{activity}/{sku}/{version}/hold",
-		"GET /scopes/{activity}/{sku}/{version}/unhold", "POST /scopes/{activity}/{sku}/{version}/unhold",
-		"GET /activities/{activity}/reschedule", "POST /activities/{activity}/reschedule",
-		"GET /activities/{activity}/close", "POST /activities/{activity}/close",
-		"GET /activities/{activity}/pause", "POST /activities/{activity}/pause",
-		"GET /activities/{activity}/resume", "POST /activities/{activity}/resume",
-		"GET /activities/{activity}/hold", "POST /activities/{activity}/hold",
-		"GET /activities/{activity}/unhold", "POST /activities/{activity}/unhold",
-	} { // written out, because the test of released routes reads them here
-		change(page, c.changeSales(path.Base(page)))
+	change("POST /account/released", c.releasedBuyers) // a download that only operators may have
+	for _, a := range c.actions() {
+		change("POST "+a.path, c.confirmation(a))
+		if a.hasForm {
+			change("GET "+a.path, a.serve)
+		}
 	}
-	change("GET /scopes/new", c.create)
-	change("POST /scopes/new", c.once(c.create, http.StatusBadRequest, creationLimit))
-	change("GET /activities/{activity}/replace", c.create)
-	change("POST /activities/{activity}/replace", c.once(c.create, http.StatusBadRequest, creationLimit))
-	change("POST /activities/{activity}", c.changeActivity)
-	change("POST /activities/{activity}/rebuild", c.rebuildActivity)
-	change("POST /account/released", c.releasedBuyers)
-	change("POST /tasks/group", c.once(c.decideGroup, http.StatusInternalServerError, pageLimit)) // a refusal of some may follow a change of others
-	change("POST /tasks/{id}", c.once(c.decideTask, http.StatusInternalServerError, pageLimit))
-	change("POST /jobs/{name}", c.changeJob)
-	change("POST /mode", c.changeMode)
 	c.registerAPI(read, change)
 }
 

@@ -65,6 +65,22 @@ func readersZone(r *http.Request) *time.Location { return cmp.Or(zoneOf(r), time
 type form struct {
 	r   *http.Request
 	err error
+	at  time.Time // see [form.previewedAt]
+}
+
+// seen is what the preview rested on that the form confirms. It is zero if the form confirms none.
+func (f *form) seen() sales.Basis {
+	if f.dryRun() {
+		return sales.Basis{}
+	}
+
+	return sales.ParseBasis(f.text(planField))
+}
+
+// previewedAt is the time of the preview that the form confirms, or else now.
+func (f *form) previewedAt() time.Time {
+	f.at = cmp.Or(f.at, f.seen().At, time.Now().Truncate(time.Millisecond))
+	return f.at
 }
 
 func (f *form) text(name string) string { return strings.TrimSpace(f.r.FormValue(name)) }
@@ -89,6 +105,7 @@ func (f *form) instant(name string) *sales.Instant {
 	}
 	var at sales.Instant
 	f.check(name, errTime, at.SetIn(f.text(name), zoneOf(f.r)))
+	at.CountFrom(f.previewedAt())
 	return &at
 }
 
@@ -138,6 +155,7 @@ type step struct {
 	DryRun    bool
 	AlreadySo bool
 	Problem   *pageError
+	Plan      plan
 
 	r *http.Request
 }
@@ -148,7 +166,7 @@ func (s *step) Typed(name string) string { return s.r.FormValue(name) }
 // previewAgain returns the form as it was sent, turned into a request for its preview.
 func (s *step) previewAgain() url.Values {
 	form := maps.Clone(s.r.Form)
-	for _, name := range []string{"language", "next", "action", "force", "ends_were", onceField} {
+	for _, name := range []string{"language", "next", "force", planField, currentField, onceField} {
 		form.Del(name)
 	}
 	form.Set("dry_run", "true")

@@ -50,7 +50,7 @@ func TestMatrixFormsKeepTheirInput(t *testing.T) {
 
 	evaluate[string](c.b, `document.querySelector("#longer_by").value = "2h"`)
 	c.follow(`button[value="reschedule"]`)
-	c.b.until(`document.body.innerText.includes("confirm it again")`)
+	c.b.until(`document.body.innerText.includes("You have changed the times")`)
 
 	c.b.do(chromedp.DoubleClick(chromedp.CSS(`button[value="reschedule"]`)))
 	c.b.until(`document.body.innerText.includes("Change applied")`)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/internal/admin"
+	"github.com/seckill/reconciler/internal/sales"
 )
 
 // onceField is drawn for each page, so that a form which is sent twice differs from one that is filled in again.
@@ -50,42 +51,79 @@ func (a *recordedAnswer) send(w http.ResponseWriter) {
 }
 
 // once gives a form that is sent again, by a double click or a reload, the answer to the first. The answer is kept in
-// PostgreSQL, because the two may reach different instances. From the status failsFrom on, the form may be tried again.
-// So may one that has no answer after the change's limit, because its instance has died.
-func (c *Console) once(h handler, failsFrom int, limit time.Duration) handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		token := admin.CallerOf(r.Context()).FormToken
-		if r.PostFormValue(onceField) == "" || token == "" {
-			return h(w, r)
-		}
+// PostgreSQL, because the two may reach different instances. A form that has failed may be tried again. So may one that
+// has no answer after the action's limit, because its instance has died.
+func (c *Console) once(w http.ResponseWriter, r *http.Request, a action, apply func(http.ResponseWriter) error) error {
+	token := admin.CallerOf(r.Context()).FormToken
+	if r.PostFormValue(onceField) == "" || token == "" {
+		return apply(w)
+	}
 
-		form := fmt.Sprintf("%x", sha256.Sum256([]byte(r.URL.Path+"?"+r.PostForm.Encode())))
-		earlier, err := c.claimForm(r.Context(), form, max(limit, 10*c.Patience))
-		if err != nil {
-			return err
-		}
-		if earlier != nil {
-			earlier.with(tokenPlaceholder, token).send(w)
-			return nil
-		}
-
-		answer := &recordedAnswer{Status: http.StatusOK, Fields: http.Header{}}
-		err = h(answer, r)
-		c.settleForm(r.Context(), form, answer.with(token, tokenPlaceholder), err == nil && answer.Status < failsFrom)
-		if err == nil {
-			answer.send(w)
-		}
-
+	form := fmt.Sprintf("%x", sha256.Sum256([]byte(r.URL.Path+"?"+r.PostForm.Encode())))
+	earlier, err := c.earlierAnswer(r.Context(), form, max(a.limit, pageLimit, 10*c.Patience))
+	if err != nil {
 		return err
 	}
+	if earlier != nil {
+		earlier.with(tokenPlaceholder, token).send(w)
+		return nil
+	}
+
+	answer := &recordedAnswer{Status: http.StatusOK, Fields: http.Header{}}
+	if err := apply(answer); err != nil {
+		c.settleForm(r.Context(), form, nil)
+		return err
+	}
+
+	var kept *recordedAnswer
+	if answer.isFinal(a) {
+		kept = answer.with(token, tokenPlaceholder)
+	}
+	c.settleForm(r.Context(), form, kept)
+	answer.send(w)
+
+	return nil
+}
+
+func (a *recordedAnswer) isFinal(of action) bool {
+	return a.Status == http.StatusOK || a.Status == http.StatusSeeOther || (of.partial && a.Status < http.StatusInternalServerError)
+}
+
+// earlierAnswer returns nil if this request is to make the change.
+//
+// An answer that redirects only says "Paused." or the like, which is false once somebody has resumed. So an operator who
+// goes back to such a form after a later change gets a new preview.
+func (c *Console) earlierAnswer(ctx context.Context, form string, limit time.Duration) (*recordedAnswer, error) {
+	if unsettled, found := c.unsettled.LoadAndDelete(form); found {
+		answer, _ := unsettled.(*recordedAnswer)
+		c.settleForm(ctx, form, answer)
+	}
+
+	answer, err := c.claimForm(ctx, form, limit)
+	if err != nil || answer == nil || answer.Status != http.StatusSeeOther {
+		return answer, err
+	}
+
+	overtaken, err := c.Daemon.Postgres.FormOvertaken(ctx, form)
+	if overtaken {
+		return nil, &sales.OutdatedError{}
+	}
+
+	return answer, err
 }
 
 // claimForm returns nil if this request is to make the change. Otherwise it waits for the answer of the one that does.
+//
+// If PostgreSQL takes no claim, the request goes ahead, because a pause must still reach Redis. A second click then
+// finds that the plan is outdated.
 func (c *Console) claimForm(ctx context.Context, form string, limit time.Duration) (*recordedAnswer, error) {
 	for {
-		first, stored, err := c.Daemon.Postgres.ClaimForm(ctx, form, limit)
+		bounded, cancel := c.withPatience(ctx)
+		first, stored, err := c.Daemon.Postgres.ClaimForm(bounded, form, limit)
+		cancel()
+
 		if err != nil || first {
-			return nil, err
+			return nil, ctx.Err()
 		}
 		if stored != nil {
 			var answer recordedAnswer
@@ -100,19 +138,22 @@ func (c *Console) claimForm(ctx context.Context, form string, limit time.Duratio
 	}
 }
 
-// settleForm only logs a failure, because the change itself has its answer.
-func (c *Console) settleForm(ctx context.Context, form string, answer *recordedAnswer, keep bool) {
+// settleForm stores the answer, or without one lets the form be tried again. If PostgreSQL is down, this instance keeps
+// that until the form comes again, which would otherwise wait for a request that has long ended.
+func (c *Console) settleForm(ctx context.Context, form string, answer *recordedAnswer) {
 	ctx, cancel := c.withPatience(context.WithoutCancel(ctx))
 	defer cancel()
 
 	stored, err := json.Marshal(answer)
-	if err == nil && keep {
+	if err == nil && answer != nil {
 		err = c.Daemon.Postgres.AnswerForm(ctx, form, stored)
 	} else {
 		err = c.Daemon.Postgres.ReleaseForm(ctx, form)
 	}
 
 	if err != nil {
-		c.Log.Warn("the answer to a form was not stored: if its page is reloaded, that fails, and the form must be filled in again", "error", err)
+		c.Log.Warn("the answer to a form was not stored: if its page is reloaded on another instance, the form must be filled in again", "error", err)
+		c.unsettled.Store(form, answer)
+		time.AfterFunc(time.Hour, func() { c.unsettled.Delete(form) })
 	}
 }

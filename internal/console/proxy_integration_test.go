@@ -123,10 +123,10 @@ func TestTheTrailTellsWhoWasVerified(t *testing.T) {
 	if status, answer := ann.call(http.MethodPost, "/api/v1"+s.versionPath(), map[string]string{"action": "hold", "reason": "by its API"}); status != http.StatusOK {
 		t.Errorf("%d %v", status, answer)
 	}
-	for _, name := range []string{"ann", "reconciler"} {
+	for _, turn := range [][2]string{{"ann", "observe"}, {"reconciler", "act"}} {
 		program := s.program(changeToken)
-		program.header.Set("Reconciler-Actor", name)
-		program.call(http.MethodPost, "/api/v1/mode", map[string]string{"mode": "observe", "reason": "by a token"})
+		program.header.Set("Reconciler-Actor", turn[0])
+		program.call(http.MethodPost, "/api/v1/mode", map[string]string{"mode": turn[1], "reason": "by a token"})
 	}
 	entries, err := s.daemon.Postgres.AuditTrail(t.Context(), pgstore.AuditFilter{Limit: 5})
 	if err != nil {

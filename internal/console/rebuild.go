@@ -11,6 +11,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/repair/approval"
 	"github.com/seckill/reconciler/internal/repair/rebuild"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reservation"
 )
@@ -26,6 +27,7 @@ const (
 type rebuildData struct {
 	Activity string
 	Plan     *rebuild.Plan
+	Shown    plan // what the preview rests on
 
 	Started, Running bool
 	Progress         rebuild.Progress
@@ -103,23 +105,43 @@ func (c *Console) previewRebuild(ctx context.Context, activityID string) (data r
 	data.Activity = activityID
 
 	data.Running, err = c.Daemon.Postgres.RebuildRunning(ctx, activityID)
-	if err == nil && !data.Running {
-		data.Plan, err = c.Daemon.Approver().Rebuilder().Preview(ctx, activityID)
+	if err != nil || data.Running {
+		return data, err
 	}
+
+	if data.Shown.Basis, err = c.manager().Basis(ctx, lossesOf(activityID)); err != nil {
+		return data, err
+	}
+	data.Plan, err = c.Daemon.Approver().Rebuilder().Preview(ctx, activityID)
 
 	return data, err
 }
 
-func (c *Console) rebuildActivity(w http.ResponseWriter, r *http.Request) error {
-	return c.startRebuild(w, r, r.PathValue("activity"))
+func lossesOf(activityID string) sales.Losses {
+	return sales.Losses{ActivityID: activityID, AllVersions: true}
 }
 
-// startRebuild runs the rebuild in the background, and redirects to its progress.
-func (c *Console) startRebuild(w http.ResponseWriter, r *http.Request, activityID string) error {
+func (c *Console) rebuildActivity(w http.ResponseWriter, r *http.Request) error {
+	activityID := r.PathValue("activity")
+
+	return c.startRebuild(w, r, activityID, func() error {
+		return c.manager().CheckBasis(r.Context(), (&form{r: r}).seen(), lossesOf(activityID))
+	})
+}
+
+// startRebuild runs the rebuild in the background, and redirects to its progress. checkPlan refuses an outdated preview.
+func (c *Console) startRebuild(w http.ResponseWriter, r *http.Request, activityID string, checkPlan func() error) error {
 	reason, err := reasonOf(r)
 	if err = cmp.Or(err, reservation.ValidateSaleID(activityID), c.Daemon.MayChange(r.Context())); err != nil {
 		return err
 	}
+	if running := c.rebuilds.get(activityID); running.Running {
+		return c.seeOther(w, r, running.ProgressPath(), "")
+	}
+	if err := checkPlan(); err != nil {
+		return err
+	}
+
 	data := rebuildData{Activity: activityID, Started: true, Running: true, Progress: rebuild.Progress{Step: rebuild.Wait}}
 	if c.rebuilds.begin(data) {
 		go c.runRebuild(context.WithoutCancel(r.Context()), data, actorOf(r), reason)

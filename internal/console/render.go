@@ -18,6 +18,7 @@ import (
 	"github.com/seckill/reconciler/internal/admin"
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/mode"
+	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/texts"
 )
 
@@ -71,6 +72,8 @@ type page struct {
 	Done    string // what a change before this page has done
 	Data    any
 
+	Outdated texts.Text // why this page is a new preview, and not the result of a confirmation
+
 	Once   string     // see [onceField]
 	Resend url.Values // the posted form that shows this preview again
 }
@@ -103,7 +106,20 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 	words, changes := c.translatorOf(r), caller.Role >= admin.RoleChange
 	p := page{
 		Name: name, Lang: words.lang, Path: c.pageOf(r), Caller: caller, Mode: c.modeFor(r, caller),
-		Now: time.Now().UTC(), Changes: changes, Done: c.takeDone(w, r, words), Data: data, Once: rand.Text(),
+		Now: time.Now().UTC(), Changes: changes, Data: data, Once: rand.Text(),
+	}
+
+	switch done := c.takeDone(w, r); done {
+	case "":
+	case doneOutdated:
+		p.Outdated = new(sales.OutdatedError).Why()
+	default:
+		p.Done = words.wordOr("done_"+done, "")
+	}
+
+	if outdated, is := r.Context().Value(outdatedKey{}).(*sales.OutdatedError); is {
+		p.Outdated = outdated.Why()
+		status = max(status, http.StatusConflict)
 	}
 
 	if preview, is := data.(previewPage); is {
@@ -154,17 +170,20 @@ func (c *Console) seeOther(w http.ResponseWriter, r *http.Request, to, done stri
 	return nil
 }
 
-// takeDone returns the confirmation of the last change, once.
-func (c *Console) takeDone(w http.ResponseWriter, r *http.Request, s translator) string {
+// takeDone returns the name of the last change's confirmation, once.
+func (c *Console) takeDone(w http.ResponseWriter, r *http.Request) string {
 	cookie, err := r.Cookie(c.Auth.CookieName(r, doneCookie))
 	if err != nil {
 		return ""
 	}
 	c.Auth.SetCookie(w, r, doneCookie, "", -time.Second)
-	return s.wordOr("done_"+cookie.Value, "")
+	return cookie.Value
 }
 
-const doneCookie = "reconciler_done"
+const (
+	doneCookie   = "reconciler_done"
+	doneOutdated = "outdated" // its value if nothing was done, because the form's page was out of date
+)
 
 // Approves reports whether an approval would be carried out. Observe mode refuses them.
 func (p page) Approves() bool { return p.Changes && p.Mode.Mode() == config.ModeAct }

@@ -36,24 +36,53 @@ type saleChange struct {
 	Warnings []texts.Text
 	// Unconfirmed means that a Redis failover may lose the change, so its result gets a page with the warnings.
 	Unconfirmed bool
-	// Retyped means that times were confirmed which the preview did not show, so this is their preview.
-	Retyped bool
 }
 
 // changeSales previews a change on GET or with dry_run, and makes it on POST.
 func (c *Console) changeSales(action string) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		d := &saleChange{r: r, Action: action}
-		err := c.applyChange(r, d)
-		switch {
-		case statusOf(err) == http.StatusNotFound:
-			return err
-		case err == nil && !d.DryRun && action != "reschedule" && !d.NothingResumed() && !d.Unconfirmed: // those need more than a sentence
-			return c.seeOther(w, r, d.Back(), d.result())
-		}
-		c.render(w, r, d.fail(err), "change", d)
-		return nil
+		return c.showChange(w, r, &saleChange{r: r, Action: action})
 	}
+}
+
+// changeByButton is [Console.changeSales] for the address of a sale or an activity, where the button names the action.
+func (c *Console) changeByButton(w http.ResponseWriter, r *http.Request) error {
+	d, err := buttonChange(r)
+	if err != nil {
+		return err
+	}
+
+	return c.showChange(w, r, d)
+}
+
+// buttonChange reads the action of [Console.changeByButton]. That of an activity covers all its versions.
+func buttonChange(r *http.Request) (*saleChange, error) {
+	d := &saleChange{r: r, Action: r.PostFormValue("action")}
+	d.Choice.AllVersions = r.PathValue("sku") == ""
+
+	switch {
+	case d.Choice.AllVersions && d.Action != "hold" && d.Action != "unhold":
+		return nil, failedWith(http.StatusBadRequest, "%q is not an action on an activity: hold or unhold", d.Action)
+	case stateActions[d.Action] == nil:
+		return nil, failedWith(http.StatusBadRequest, "%q is not an action on a scope: hold, unhold, pause, resume or close", d.Action)
+	default:
+		return d, nil
+	}
+}
+
+func (c *Console) showChange(w http.ResponseWriter, r *http.Request, d *saleChange) error {
+	err := c.applyChange(r, d)
+
+	switch {
+	case statusOf(err) == http.StatusNotFound, outdatedBy(err) != nil:
+		return err
+	case err == nil && !d.DryRun && d.Action != "reschedule" && !d.NothingResumed() && !d.Unconfirmed: // those need more than a sentence
+		return c.seeOther(w, r, cmp.Or(r.PostFormValue("next"), d.Back()), d.result())
+	}
+
+	c.render(w, r, d.fail(err), "change", d)
+
+	return nil
 }
 
 // result selects the word done_NAME.
@@ -85,25 +114,24 @@ func (c *Console) applyChange(r *http.Request, d *saleChange) error {
 		return err
 	}
 
-	switch d.Action {
-	case "reschedule":
+	if d.Action == "reschedule" {
 		return c.applyTimes(f, d)
-	case "hold", "unhold":
-		return c.applyHold(r, d)
-	default:
-		return c.applyState(r, d)
 	}
+
+	return c.applyState(f, d)
 }
 
 var stateActions = map[string]func(*sales.Manager, context.Context, sales.StateRequest) (sales.StateChange, error){
 	"pause": (*sales.Manager).Pause, "resume": (*sales.Manager).Resume, "close": (*sales.Manager).Close,
+	"hold": (*sales.Manager).Hold, "unhold": (*sales.Manager).Unhold,
 }
 
-// applyState pauses, resumes or closes.
-func (c *Console) applyState(r *http.Request, d *saleChange) error {
-	action, known := stateActions[d.Action]
-	if !known {
-		return failedWith(http.StatusBadRequest, "%q is not an action on a scope: hold, unhold, pause, resume or close", d.Action)
+// applyState makes one of the [stateActions].
+func (c *Console) applyState(f *form, d *saleChange) (err error) {
+	r := f.r
+	request := sales.StateRequest{Choice: d.Choice, Exact: d.Single, OnlyLost: d.OnlyLost}
+	if d.Plan, err = c.planOf(f, request); err != nil {
+		return err
 	}
 
 	// A missing reason is reported at the review, so that the page can show the preview again.
@@ -117,35 +145,18 @@ func (c *Console) applyState(r *http.Request, d *saleChange) error {
 		return reasonErr
 	}
 
-	change, err := action(c.manager(), r.Context(), sales.StateRequest{
-		Choice: d.Choice, Exact: d.Single, OnlyLost: d.OnlyLost,
-		ActionOptions: sales.ActionOptions[sales.StateChange]{Actor: actorOf(r), Reason: reason, DryRun: d.DryRun, Review: review},
-	})
+	request.ActionOptions = sales.ActionOptions[sales.StateChange]{Actor: actorOf(r), Reason: reason, DryRun: d.DryRun, Seen: d.Plan.Basis, Review: review}
+	change, err := stateActions[d.Action](c.manager(), r.Context(), request)
 	d.Chosen = change.Chosen
 	d.Warnings = change.Warnings
 	d.Unconfirmed = change.Unconfirmed
 	d.AlreadySo = err == nil && change.AlreadySo
-	if err != nil || d.DryRun {
-		return err
+	if err == nil && !d.DryRun {
+		err = notAll(change.Failures())
 	}
-
-	err = notAll(change.Failures())
-	d.Ready = err == nil
+	d.Ready = d.Ready && (err == nil || errors.Is(err, reasonErr))
 
 	return err
-}
-
-func (c *Console) applyHold(r *http.Request, d *saleChange) (err error) {
-	if d.Chosen, err = c.manager().Choose(r.Context(), d.Choice); err != nil {
-		return err
-	}
-
-	d.Ready = true
-	if d.DryRun {
-		return nil
-	}
-
-	return c.holdScopes(r, d.Scopes(), d.Action)
 }
 
 // notAll names the SKUs that needed a change and did not get it, if there are any.
@@ -176,27 +187,41 @@ func (d *saleChange) read(f *form) error {
 		d.Choice.SKUs, d.Choice.Version = []string{id.SKUID}, &id.Version
 		return cmp.Or(err, f.err)
 	}
+	if d.Choice.AllVersions {
+		return f.err
+	}
 	if f.text("version") != "" {
 		d.Choice.Version = new(f.number("version", ""))
 	}
-	d.Choice.SKUs = strings.Fields(cmp.Or(strings.Join(f.r.Form["sku"], " "), f.text("listed")))
-	if f.r.Form.Has("sku") && len(d.Choice.SKUs) == 0 { // a script's unset variable must not choose the whole activity
+	field, skus := chosenSKUs(f.r)
+	d.Choice.SKUs = skus
+	d.Choice.Filtered = field == "listed"
+	if field == "sku" && len(skus) == 0 { // a script's unset variable must not choose the whole activity
 		f.check("sku", nil, errors.New("it is empty: leave it out to choose all SKUs"))
 	}
 	return f.err
 }
 
-func (c *Console) applyTimes(f *form, d *saleChange) error {
+// chosenSKUs returns the SKUs that are ticked, or else those that the page's filter has listed, with the name of their field.
+func chosenSKUs(r *http.Request) (field string, skus []string) {
+	field = "listed"
+	if r.Form.Has("sku") {
+		field = "sku"
+	}
+
+	return field, strings.Fields(strings.Join(r.Form[field], " "))
+}
+
+func (c *Console) applyTimes(f *form, d *saleChange) (err error) {
 	times := sales.Times{Starts: f.instant("starts"), Ends: f.instant("ends"), LongerBy: f.duration("longer_by"), EndsWere: f.text("ends_were")}
 	force := f.flag("force")
 	if f.err != nil {
 		return f.err
 	}
 
-	d.Retyped = !d.DryRun && f.r.PostForm.Has("previewed") && f.text("previewed") != d.TypedTimes()
-	d.DryRun = d.DryRun || d.Retyped
-	if d.DryRun && !isAPI(f.r) { // the form of a new preview still has that of the last
-		times.EndsWere = ""
+	request := sales.RescheduleRequest{Choice: d.Choice, Times: times, Single: d.Single}
+	if d.Plan, err = c.planOf(f, request); err != nil {
+		return err
 	}
 
 	reason, reasonErr := reasonOf(f.r)
@@ -215,22 +240,14 @@ func (c *Console) applyTimes(f *form, d *saleChange) error {
 		return nil
 	}
 
-	change, err := c.manager().Reschedule(f.r.Context(), sales.RescheduleRequest{
-		Choice: d.Choice, Times: times, Single: d.Single,
-		ActionOptions: sales.ActionOptions[sales.ScheduleChange]{Actor: actorOf(f.r), Reason: reason, DryRun: d.DryRun, Review: review},
-	})
+	request.ActionOptions = sales.ActionOptions[sales.ScheduleChange]{Actor: actorOf(f.r), Reason: reason, DryRun: d.DryRun, Seen: d.Plan.Basis, Review: review}
+	change, err := c.manager().Reschedule(f.r.Context(), request)
 	d.Chosen = change.Chosen
 	d.Plans = change.Plans
 	d.Warnings = change.Warnings
-	// To a form that is sent twice, its own change is no news.
-	d.AlreadySo = err == nil && change.AlreadySo() && (isAPI(f.r) || !slices.ContainsFunc(d.Plans, sales.Rescheduled.Moves))
+	d.AlreadySo = err == nil && change.AlreadySo()
 
 	return err
-}
-
-// TypedTimes tells whether a form is confirmed with the times of its preview.
-func (d *saleChange) TypedTimes() string {
-	return fmt.Sprintf("%q", []string{d.Typed("starts"), d.Typed("ends"), d.Typed("longer_by")})
 }
 
 // warningsForAPI lists everything that the page would warn of.
@@ -248,7 +265,12 @@ func (d *saleChange) warningsForAPI() []string {
 
 // Back is the page that shows the sales. For the version on sale, that is the whole campaign's.
 func (d *saleChange) Back() string {
-	page := strings.TrimSuffix(d.Page(), "/"+d.Action)
+	page := activityPath(d.Choice.ActivityID)
+	if d.Single {
+		id, _ := versionOf(d.r) // a wrong address has no page
+		page = versionPath(id)
+	}
+
 	current := slices.ContainsFunc(d.Sales, func(s sales.Sale) bool {
 		return slices.ContainsFunc(s.Live, func(b stores.LiveBucket) bool { return b.Current == b.Scope.Version })
 	})
@@ -258,18 +280,13 @@ func (d *saleChange) Back() string {
 	return fmt.Sprint(page, "?version=", *d.Choice.Version)
 }
 
-// SKUs are those of the preview. The form that confirms it names them, so that it changes no other.
+// SKUs are those that the plan changes.
 func (d *saleChange) SKUs() []string {
 	skus := make([]string, len(d.Sales))
 	for i, s := range d.Sales {
 		skus[i] = s.SKUID
 	}
-	return skus
-}
-
-// OfActivity reports whether the activity is paused or resumed as a whole. Its form must then name no SKU.
-func (d *saleChange) OfActivity() bool {
-	return len(d.Choice.SKUs) == 0 && (d.Action == "pause" || d.Action == "resume")
+	return slices.Compact(skus)
 }
 
 // Confirmable reports whether there is something to confirm. A form for new times is shown empty first.
@@ -282,9 +299,6 @@ func (d *saleChange) Confirmable() bool {
 func (d *saleChange) Shortens() bool {
 	return slices.ContainsFunc(d.Plans, func(p sales.Rescheduled) bool { return p.Shortens })
 }
-
-// EndsWere keeps a form that is sent twice from making the sales longer twice.
-func (d *saleChange) EndsWere() string { return sales.EndsOf(d.Plans) }
 
 // Timings groups the sales that have the same times before and after.
 func (d *saleChange) Timings() [][]sales.Rescheduled {
@@ -381,7 +395,7 @@ func activityChangeOf(d *saleChange) any {
 		answer.LeftOut = append(answer.LeftOut, leftOutSale{l.SKUID, withRoutes(l.Why.EN)})
 	}
 	if d.Plans != nil && d.DryRun {
-		answer.EndsWere = d.EndsWere()
+		answer.EndsWere = sales.EndsOf(d.Plans)
 	}
 	return answer
 }

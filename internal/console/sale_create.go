@@ -36,6 +36,11 @@ type creation struct {
 // Doubts are what needs a second confirmation.
 func (d *creation) Doubts() []texts.Text { return slices.Concat(d.Result.Mistakes, d.Result.Slips) }
 
+// Confirmable reports whether there is a plan that is not refused. Doubts only need another button.
+func (d *creation) Confirmable() bool {
+	return len(d.Result.Offers) > 0 && (d.Problem == nil || d.Problem.Word == "doubts")
+}
+
 func (d *creation) again() (string, url.Values) {
 	if d.Done() {
 		return activityPath(d.Specs[0].ActivityID), nil
@@ -66,7 +71,11 @@ func (c *Console) create(w http.ResponseWriter, r *http.Request) error {
 
 	switch {
 	case r.Method == http.MethodPost || r.URL.Query().Has("total"):
-		status = data.fail(c.applyCreation(r, data))
+		err := c.applyCreation(r, data)
+		if outdatedBy(err) != nil {
+			return err
+		}
+		status = data.fail(err)
 	case data.Replaces != "":
 		if err := c.fillWithCampaign(r); err != nil {
 			return err
@@ -137,13 +146,24 @@ const creationLimit = 10 * time.Minute
 
 // applyCreation reads the form and creates its versions. A request cannot be prompted, so slips need force too.
 func (c *Console) applyCreation(r *http.Request, d *creation) (err error) {
-	if err := d.read(&form{r: r}); err != nil {
+	f := &form{r: r}
+	if err := d.read(f); err != nil {
 		return err
 	}
 
+	request := sales.CreateRequest{
+		Specs: d.Specs, Force: d.Force,
+		FromList: len(d.List.Columns) > 0 || len(d.Specs) > 1, // a single id is meant as an addition
+	}
+
 	action := c.manager().Create
+	var subject sales.Subject = request
 	if d.Replaces != "" {
 		action = c.manager().Replace
+		subject = request.Replaced()
+	}
+	if d.Plan, err = c.planOf(f, subject); err != nil {
+		return err
 	}
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), creationLimit)
@@ -155,11 +175,8 @@ func (c *Console) applyCreation(r *http.Request, d *creation) (err error) {
 		return refuseUnless(d.Force || d.DryRun, preview.Slips)
 	}
 
-	d.Result, err = action(ctx, sales.CreateRequest{
-		Specs: d.Specs, Force: d.Force,
-		FromList:      len(d.List.Columns) > 0 || len(d.Specs) > 1, // a single id is meant as an addition
-		ActionOptions: sales.ActionOptions[sales.Creation]{Actor: actorOf(r), Reason: d.reason, DryRun: d.DryRun, Review: review},
-	})
+	request.ActionOptions = sales.ActionOptions[sales.Creation]{Actor: actorOf(r), Reason: d.reason, DryRun: d.DryRun, Seen: d.Plan.Basis, Review: review}
+	d.Result, err = action(ctx, request)
 	if errors.Is(err, sales.ErrMistakes) {
 		return refuseUnless(false, d.Doubts())
 	}

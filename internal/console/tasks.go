@@ -95,6 +95,7 @@ type taskData struct {
 	Warning     texts.Text
 	NotProposed *pageError // why nothing is proposed
 	SomeFit     bool       // the shop's stock covers only a part of the resend
+	PausePlan   plan       // of the button that pauses the bucket
 	Fingerprint string     // of the plan shown, see [Console.approve]
 }
 
@@ -142,8 +143,20 @@ func (c *Console) task(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
+	if data.NeedsPause {
+		data.PausePlan = c.bucketPlan(r.Context(), t.Scope)
+	}
 	c.render(w, r, http.StatusOK, "task", data)
 	return nil
+}
+
+// taskAgain shows a task after an outdated decision, with the action and the reservations that its page had selected.
+func (c *Console) taskAgain(w http.ResponseWriter, r *http.Request) error {
+	if page, query, _ := strings.Cut(c.pageOf(r), "?"); page == r.URL.Path {
+		r.URL.RawQuery = query
+	}
+
+	return c.task(w, r)
 }
 
 // resendComesFirst reports whether the task's plain approval cancels purchases that a resend could save.
@@ -215,7 +228,10 @@ func (c *Console) readTask(ctx context.Context, number string) (pgstore.Task, er
 // decideTask approves, rejects or resolves a task and shows what came of it.
 func (c *Console) decideTask(w http.ResponseWriter, r *http.Request) error {
 	if t, err := c.readTask(r.Context(), r.PathValue("id")); err == nil && asksForRebuild(t, r) && len(t.Activities()) == 1 {
-		return c.startRebuild(w, r, t.Activities()[0])
+		return c.startRebuild(w, r, t.Activities()[0], func() error {
+			_, err := c.Daemon.Approver().Shown(r.Context(), t, approval.Approve.Action(), r.PostFormValue("fingerprint"))
+			return err
+		})
 	}
 	t, report, err := c.decide(r)
 	switch {
@@ -228,6 +244,7 @@ func (c *Console) decideTask(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		status, data["Stopped"] = statusOf(err), describeError(err)
 	}
+	data["ResumePlan"] = c.bucketPlan(r.Context(), apitypes.OfApproval(*report, false).StillPaused)
 	c.render(w, r, status, "approved", data)
 	return nil
 }

@@ -33,6 +33,7 @@ type versionData struct {
 	Adjustments   []transfer.Transfer // the newest first
 	Run           *pgstore.StoredRun  // the last reconciliation that covers it, or nil
 	Checks        []checkGroup
+	Plan          plan // of the buttons that change it without a further preview
 }
 
 // Adjustable reports whether it makes sense to add or withdraw stock.
@@ -63,6 +64,7 @@ func (c *Console) version(w http.ResponseWriter, r *http.Request) error {
 
 	var orders orderCounts
 	if data.Outage == nil && len(scopes) > 0 {
+		data.Plan = c.buttonPlan(r.Context(), id, nil)
 		orders = c.countOrders(r.Context(), scopes)
 	}
 
@@ -136,4 +138,21 @@ func versionOf(r *http.Request) (reservation.VersionID, error) {
 		return reservation.VersionID{}, failedWith(http.StatusNotFound, "%q is not a version number", r.PathValue("version"))
 	}
 	return reservation.VersionID{ActivityID: r.PathValue("activity"), SKUID: r.PathValue("sku"), Version: number}, nil
+}
+
+// readVersion reads the live numbers of the version that the path names.
+func (c *Console) readVersion(r *http.Request) (*versionRow, error) {
+	id, err := versionOf(r)
+	if err != nil {
+		return nil, err
+	}
+	scopes, err := c.Daemon.Postgres.Registry.Scopes(r.Context(), pgstore.ScopeFilter{Selection: id.Selection()})
+	if err != nil {
+		return nil, err
+	}
+	if len(scopes) == 0 {
+		return nil, fmt.Errorf("version %s: %w", id, pgstore.ErrNotFound)
+	}
+	rows, _ := c.readSales(r.Context(), status.Sources{Scopes: scopes}, nil)
+	return rows[0], nil
 }

@@ -32,7 +32,7 @@ func (s *Store) ClaimForm(ctx context.Context, form string, limit time.Duration)
 
 // AnswerForm stores the answer to a claimed form.
 func (s *Store) AnswerForm(ctx context.Context, form string, answer []byte) error {
-	_, err := s.pool.Exec(ctx, `UPDATE seckill.form_answer SET answer = $2 WHERE form = $1`, form, answer)
+	_, err := s.pool.Exec(ctx, `UPDATE seckill.form_answer SET answer = $2, sent_at = clock_timestamp() WHERE form = $1`, form, answer)
 	return failed("store the answer to the form", err)
 }
 
@@ -40,4 +40,16 @@ func (s *Store) AnswerForm(ctx context.Context, form string, answer []byte) erro
 func (s *Store) ReleaseForm(ctx context.Context, form string) error {
 	_, err := s.pool.Exec(ctx, `DELETE FROM seckill.form_answer WHERE form = $1`, form)
 	return failed("let the form be sent again", err)
+}
+
+// FormOvertaken reports whether anything was paused, resumed, closed or held, or the mode switched, since a form got its answer.
+func (s *Store) FormOvertaken(ctx context.Context, form string) (overtaken bool, err error) {
+	err = s.pool.QueryRow(ctx, `
+		SELECT EXISTS (
+			SELECT FROM seckill.form_answer AS f JOIN seckill.audit_log AS a ON a.at > f.sent_at
+			AND date_bin('1 hour', a.at, '1970-01-01 00:00:00+00') >= f.sent_at - interval '1 hour' -- for the index
+			WHERE f.form = $1 AND a.action IN ('scope_state', 'scope_hold', 'scope_unhold', 'job_paused', 'job_resumed', 'mode_switched'))`,
+		form).Scan(&overtaken)
+
+	return overtaken, failed("look for changes since the form was sent", err)
 }

@@ -83,7 +83,7 @@ func (s Jobs) List(ctx context.Context) ([]Job, error) {
 }
 
 // Pause keeps a job from running, also after a restart, with actor and
-// reason in the audit trail. The caller knows which names are jobs.
+// reason in the audit trail. The caller knows which names are jobs. A paused job keeps its first pause.
 func (s Jobs) Pause(ctx context.Context, name, actor, reason string) error {
 	return s.setPaused(ctx, name, true, actor, reason)
 }
@@ -96,14 +96,18 @@ func (s Jobs) Resume(ctx context.Context, name, actor, reason string) error {
 func (s Jobs) setPaused(ctx context.Context, name string, paused bool, actor, reason string) error {
 	action := map[bool]string{true: "job_paused", false: "job_resumed"}[paused]
 	return s.write(ctx, action+" "+name, func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, `
-			INSERT INTO seckill.job (name, paused, paused_by, paused_reason, paused_at)
-			VALUES ($1, $2, CASE WHEN $2 THEN $3 END, CASE WHEN $2 THEN nullif($4, '') END, CASE WHEN $2 THEN clock_timestamp() END)
-			ON CONFLICT (name) DO UPDATE SET paused = excluded.paused, paused_by = excluded.paused_by,
-				paused_reason = excluded.paused_reason, paused_at = excluded.paused_at`, name, paused, actor, reason)
-		if err != nil {
+		if _, err := tx.Exec(ctx, `INSERT INTO seckill.job (name) VALUES ($1) ON CONFLICT DO NOTHING`, name); err != nil {
 			return err
 		}
+
+		changed, err := tx.Exec(ctx, `
+			UPDATE seckill.job SET paused = $2, paused_by = CASE WHEN $2 THEN $3 END,
+				paused_reason = CASE WHEN $2 THEN nullif($4, '') END, paused_at = CASE WHEN $2 THEN clock_timestamp() END
+			WHERE name = $1 AND paused <> $2`, name, paused, actor, reason)
+		if err != nil || changed.RowsAffected() == 0 {
+			return err
+		}
+
 		return addAudit(ctx, tx, AuditEntry{Actor: actor, Action: action, Subject: name, Reason: reason})
 	})
 }
@@ -144,14 +148,20 @@ func readModeSwitch(ctx context.Context, db querier) (mode.Turn, error) {
 }
 
 // SwitchMode sets the switch and returns it. Every instance sees it before its next batch.
+// A switch that is set to that mode already stays as it is.
 func (s *Store) SwitchMode(ctx context.Context, to, actor, reason string) (mode.Turn, error) {
 	turned := mode.Turn{Mode: to, By: actor, Reason: reason}
 	err := s.write(ctx, "switch the mode to "+to, func(tx pgx.Tx) error {
 		err := tx.QueryRow(ctx, `
-			INSERT INTO seckill.mode_switch (mode, switched_by, reason) VALUES ($1, $2, $3)
+			INSERT INTO seckill.mode_switch AS m (mode, switched_by, reason) VALUES ($1, $2, $3)
 			ON CONFLICT (only_row) DO UPDATE SET mode = excluded.mode, switched_by = excluded.switched_by, reason = excluded.reason,
 				switched_at = excluded.switched_at
+			WHERE m.mode <> excluded.mode
 			RETURNING switched_at`, to, actor, reason).Scan(&turned.At)
+		if errors.Is(err, pgx.ErrNoRows) {
+			turned, err = readModeSwitch(ctx, tx)
+			return err
+		}
 		if err != nil {
 			return err
 		}

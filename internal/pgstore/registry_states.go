@@ -82,10 +82,15 @@ func lockUnclosed(ctx context.Context, tx pgx.Tx, scopes []reservation.Scope) er
 }
 
 // HoldScopes keeps every worker from changing the scopes. Actor and reason are
-// kept with the scope and in the audit trail; a hold that is there already is
-// replaced. [ErrNotFound]: one is not registered, and none is held.
+// kept with the scope and in the audit trail; a hold that is there already
+// stays. [ErrNotFound]: one is not registered, and none is held.
 func (s Registry) HoldScopes(ctx context.Context, scopes []reservation.Scope, actor, reason string) error {
 	return s.write(ctx, "hold scopes", func(tx pgx.Tx) error {
+		scopes, err := exceptHeld(ctx, tx, scopes, true)
+		if err != nil || len(scopes) == 0 {
+			return err
+		}
+
 		if err := updateScopes(ctx, tx, scopes, `held_at = clock_timestamp(), held_by = $6, held_reason = $7`, actor, reason); err != nil {
 			return err
 		}
@@ -96,6 +101,11 @@ func (s Registry) HoldScopes(ctx context.Context, scopes []reservation.Scope, ac
 // UnholdScopes undoes [Registry.HoldScopes].
 func (s Registry) UnholdScopes(ctx context.Context, scopes []reservation.Scope, actor, reason string) error {
 	return s.write(ctx, "let go of scopes", func(tx pgx.Tx) error {
+		scopes, err := exceptHeld(ctx, tx, scopes, false)
+		if err != nil || len(scopes) == 0 {
+			return err
+		}
+
 		if err := updateScopes(ctx, tx, scopes, `held_at = NULL, held_by = NULL, held_reason = NULL`); err != nil {
 			return err
 		}
@@ -384,4 +394,21 @@ func lengthenRetention(ctx context.Context, tx pgx.Tx, v reservation.ImportedVer
 	}
 	by.Action, by.Subject, by.Detail = "version_times", v.String(), map[string]any{"retention_until": after, "retention_until_before": before}
 	return addAudit(ctx, tx, by)
+}
+
+// exceptHeld drops the scopes that are held, or with held false those that are not. They keep their hold and get no audit entry.
+func exceptHeld(ctx context.Context, tx pgx.Tx, scopes []reservation.Scope, held bool) ([]reservation.Scope, error) {
+	parts := splitScopes(scopes)
+	places, err := query(ctx, tx, pgx.RowTo[int], `
+		SELECT w.place - 1
+		FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) WITH ORDINALITY AS w (activity_id, sku_id, activity_version, bucket_id, place)
+		LEFT JOIN seckill.scope AS s USING (activity_id, sku_id, activity_version, bucket_id)
+		WHERE s.state IS NULL OR (s.held_at IS NOT NULL) <> $5 ORDER BY w.place`, parts.activities, parts.skus, parts.versions, parts.buckets, held)
+
+	rest := make([]reservation.Scope, len(places))
+	for i, place := range places {
+		rest[i] = scopes[place]
+	}
+
+	return rest, err
 }

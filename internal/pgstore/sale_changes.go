@@ -61,6 +61,18 @@ func (s Registry) TimesBefore(ctx context.Context, versions []reservation.Versio
 	return before, err
 }
 
+// Adjustments sums up the stock adjustments of a version. An addition and a withdrawal of 5 units are 2 rows and 0 units.
+type Adjustments struct{ Rows, Units int64 }
+
+// AdjustmentsOf returns the [Adjustments] of each version, in order. Withheld units do not count, and no view of the shop is read.
+func (s Registry) AdjustmentsOf(ctx context.Context, versions []reservation.VersionID) ([]Adjustments, error) {
+	return collect(ctx, s, "sum up the stock adjustments", pgx.RowToStructByPos[Adjustments], `
+		SELECT a.n, a.units FROM `+versionsInOrder+` CROSS JOIN LATERAL (
+			SELECT count(*) AS n, coalesce(sum(amount) FILTER (WHERE state <> 'CANCELLED'), 0)::bigint AS units FROM seckill.stock_supply
+			WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version) AND kind = 'supply' AND refund_of IS NULL) AS a
+		ORDER BY v.place`, versionColumns(versions)...)
+}
+
 // HasClaims reports whether a reservation of the activity's version was ever decided. An order that names no version
 // counts if it is younger than the version.
 func (s *Store) HasClaims(ctx context.Context, activityID string, version int64) (found bool, err error) {

@@ -1,6 +1,7 @@
 package sales
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/seckill/reconciler/internal/texts"
@@ -31,15 +32,23 @@ func failedHalfway(what texts.Text, failure error) error {
 type ActionOptions[P any] struct {
 	Actor, Reason string // for the audit trail
 	DryRun        bool
+	// Seen, if set, is what the operator's preview rested on. If that has changed, the error is an [*OutdatedError].
+	Seen Basis
 	// Review, if set, gets the preview before anything is written, also in a dry run. Its error ends the action.
-	// Front ends prompt here, so that the action changes only the sales that the operator has seen.
+	// Commands prompt here.
 	Review func(preview P) error
 }
 
-func (o ActionOptions[P]) review(preview P) error {
-	if o.Review == nil {
+// review returns nil if the plan may be applied. It checks the basis last, because a prompt can take minutes.
+func (o ActionOptions[P]) review(ctx context.Context, m *Manager, subject Subject, preview P) error {
+	if o.Review != nil {
+		if err := o.Review(preview); err != nil {
+			return err
+		}
+	}
+	if o.DryRun {
 		return nil
 	}
 
-	return o.Review(preview)
+	return m.CheckBasis(ctx, o.Seen, subject)
 }

@@ -61,7 +61,7 @@ func (m *Manager) Create(ctx context.Context, r CreateRequest) (Creation, error)
 	if len(creation.Mistakes) > 0 && !r.Force && !r.DryRun {
 		return creation, ErrMistakes
 	}
-	if err := r.review(creation); err != nil || r.DryRun {
+	if err := r.review(ctx, m, r, creation); err != nil || r.DryRun {
 		return creation, err
 	}
 

@@ -39,7 +39,7 @@ func (m *Manager) Replace(ctx context.Context, r CreateRequest) (Creation, error
 	if len(plan.Mistakes) > 0 && !r.Force && !r.DryRun {
 		return plan.Creation, ErrMistakes
 	}
-	if err := r.review(plan.Creation); err != nil || r.DryRun {
+	if err := r.review(ctx, m, r.Replaced(), plan.Creation); err != nil || r.DryRun {
 		return plan.Creation, err
 	}
 
@@ -72,6 +72,10 @@ func checkOneCampaign(specs []Spec) error {
 
 // replaceLocked plans again, because a prompt or the lock may have taken a while.
 func (m *Manager) replaceLocked(ctx context.Context, r CreateRequest) (Creation, error) {
+	if err := m.CheckBasis(ctx, r.Seen, r.Replaced()); err != nil {
+		return Creation{}, err
+	}
+
 	plan, err := m.planReplacement(ctx, r.Specs)
 	if err == nil {
 		err = m.applyReplacement(ctx, &plan, r)
@@ -323,10 +327,7 @@ func (m *Manager) discardBegun(ctx context.Context, activityID, actor string) (t
 
 // resumeChosen also calls off an interrupted replacement whose pause it lifts. It then returns a warning.
 func (m *Manager) resumeChosen(ctx context.Context, c Chosen, r StateRequest) (warning texts.Text, _ error) {
-	var buckets []stores.LiveBucket
-	for _, s := range c.Sales {
-		buckets = append(buckets, s.Live...)
-	}
+	buckets := c.buckets()
 
 	pauses, err := m.postgres.Registry.Pauses(ctx, registeredOf(buckets))
 	if err != nil {

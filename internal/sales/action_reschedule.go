@@ -1,8 +1,10 @@
 package sales
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/seckill/reconciler/internal/texts"
 )
@@ -37,11 +39,14 @@ func (m *Manager) Reschedule(ctx context.Context, r RescheduleRequest) (change S
 	}
 
 	if !r.Single {
-		if change.Chosen, err = change.forTimes(r.Times); err != nil {
+		if change.Chosen, err = change.forTimes(r, cmp.Or(r.Seen.At, time.Now())); err != nil {
 			return change, err
 		}
 	}
 
+	if err := m.authority.Verify(ctx); err != nil {
+		return change, err
+	}
 	plans, err := m.previewTimes(ctx, change.IDs(), r.Times)
 	if err != nil {
 		return change, err
@@ -49,11 +54,11 @@ func (m *Manager) Reschedule(ctx context.Context, r RescheduleRequest) (change S
 	change.Plans = plans
 	change.Warnings = m.NotCurrentWarnings(ctx, r.ActivityID, change.Version)
 
-	if err := r.review(change); err != nil || r.DryRun {
+	if err := r.review(ctx, m, r, change); err != nil || r.DryRun {
 		return change, err
 	}
 
-	plans, err = m.SetTimes(ctx, change.IDs(), r.Times, r.Actor, r.Reason)
+	plans, err = m.setTimes(ctx, change.IDs(), r)
 	if err != nil {
 		return change, err
 	}

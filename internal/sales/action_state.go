@@ -65,6 +65,10 @@ func (m *Manager) Pause(ctx context.Context, r StateRequest) (change StateChange
 		return change, err
 	}
 
+	if err := m.foreseeRefusal(ctx, r, change.Chosen, lua.StatePaused); err != nil {
+		return change, err
+	}
+
 	var lostSKUs []string
 	result, err := m.reviewAndApply(ctx, r, change, lua.StatePaused, func() (err error) {
 		pauseErr := m.pauseChosen(ctx, change.Chosen, r.Actor, r.Reason)
@@ -96,6 +100,10 @@ func (m *Manager) Resume(ctx context.Context, r StateRequest) (change StateChang
 		return change, err
 	}
 
+	if err := m.foreseeRefusal(ctx, r, change.Chosen, lua.StateActive); err != nil {
+		return change, err
+	}
+
 	var warning texts.Text
 	result, err := m.reviewAndApply(ctx, r, change, lua.StateActive, func() (err error) {
 		warning, err = m.resumeChosen(ctx, change.Chosen, r)
@@ -121,6 +129,10 @@ func (m *Manager) Close(ctx context.Context, r StateRequest) (change StateChange
 		return change, err
 	}
 
+	if err := m.foreseeRefusal(ctx, r, change.Chosen, lua.StateClosed); err != nil {
+		return change, err
+	}
+
 	var abandoned []reservation.Scope
 	result, err := m.reviewAndApply(ctx, r, change, lua.StateClosed, func() (err error) {
 		if !r.Force {
@@ -138,11 +150,33 @@ func (m *Manager) Close(ctx context.Context, r StateRequest) (change StateChange
 	return result, err
 }
 
+// foreseeRefusal makes the checks of the change itself in a dry run, so that no preview offers what is then refused.
+func (m *Manager) foreseeRefusal(ctx context.Context, r StateRequest, c Chosen, target lua.State) error {
+	if !r.DryRun || len(c.Sales) == 0 {
+		return nil
+	}
+	if target != lua.StateClosed {
+		_, err := m.checkChange(ctx, c.Scopes(), target, pgstore.PauseOfSKU)
+		return err
+	}
+
+	for _, b := range c.buckets() {
+		if b.Redis.Err != nil {
+			return b.Redis.Err
+		}
+	}
+	if r.Force {
+		return nil
+	}
+
+	return m.refuseForeignClose(ctx, c.Scopes())
+}
+
 // reviewAndApply turns a preview into the result. It calls apply unless the review refuses or this is a dry run.
 func (m *Manager) reviewAndApply(ctx context.Context, r StateRequest, change StateChange, target lua.State, apply func() error) (StateChange, error) {
 	change.AlreadySo = len(change.Failures()) == 0 && change.allHave(target)
 
-	if err := r.review(change); err != nil {
+	if err := r.review(ctx, m, r, change); err != nil {
 		return change, err
 	}
 

@@ -1,6 +1,7 @@
 package sales
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -22,6 +23,12 @@ type Adjustment struct {
 	TotalRaised bool // an adopter's total was raised, where no view shows it
 	Confirmed   bool // a withdrawal may take units that the shop lacks anyway: see [ErrWithdrawsWithheld]
 	DryRun      bool
+	Seen        Basis // see [ActionOptions]
+}
+
+// Subject is the version whose stock changes.
+func (s Adjustment) Subject() Choice {
+	return Choice{ActivityID: s.Key.ActivityID, SKUs: []string{s.Key.SKUID}, Version: &s.Key.Version}
 }
 
 // Adjusted is what a stock adjustment has done, or in a dry run would do.
@@ -92,7 +99,7 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 }
 
 func (m *Manager) adjust(ctx context.Context, s Adjustment) (Adjusted, error) {
-	result, err := m.planAdjustment(ctx, s)
+	result, err := m.planAsSeen(ctx, s)
 	if err == nil && !result.Caution.IsZero() && !s.Confirmed {
 		return Adjusted{Caution: result.Caution}, transfer.RefuseSupplyAs(ErrWithdrawsWithheld, texts.Sentences(texts.Say("supply.unconfirmed"), result.Caution))
 	}
@@ -112,6 +119,17 @@ func (m *Manager) adjust(ctx context.Context, s Adjustment) (Adjusted, error) {
 	}
 
 	return result, err
+}
+
+// planAsSeen refuses an outdated plan, unless an earlier call has begun the adjustment and so changed the basis itself.
+// If that cannot be told, it returns the reason: a new preview could make the operator adjust the stock twice.
+func (m *Manager) planAsSeen(ctx context.Context, s Adjustment) (Adjusted, error) {
+	result, err := m.planAdjustment(ctx, s)
+	if result.Repeated || (err != nil && !errors.Is(err, transfer.ErrSupplyRefused)) {
+		return result, err
+	}
+
+	return result, cmp.Or(m.CheckBasis(ctx, s.Seen, s.Subject()), err)
 }
 
 // outlook returns what the stock rule will leave of a version. If that cannot be counted, it returns what the version has now.

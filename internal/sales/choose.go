@@ -23,6 +23,11 @@ type Choice struct {
 	Version    *int64   // nil: the current one
 	Bucket     *int64   // nil: all
 
+	// AllVersions takes every version that is not past its retention, in place of Version.
+	AllVersions bool
+	// Filtered means that SKUs are the result of a filter: the operator has not named them one by one.
+	Filtered bool
+
 	// toPause lets the registry name the current version while the Redis node that holds it is down.
 	toPause bool
 }
@@ -63,9 +68,6 @@ var (
 // Choose finds the sales and reads them from Redis. Errors: [pgstore.ErrNotFound], [ErrWhichVersion].
 func (m *Manager) Choose(ctx context.Context, c Choice) (Chosen, error) {
 	chosen := Chosen{named: len(c.SKUs) > 0}
-	if err := reservation.ValidateSaleID(c.ActivityID); err != nil { // to the registry an empty one is every activity
-		return chosen, fmt.Errorf("activity: %w", err)
-	}
 	registered, err := m.chosenScopes(ctx, c)
 	if err != nil {
 		return chosen, err
@@ -74,7 +76,7 @@ func (m *Manager) Choose(ctx context.Context, c Choice) (Chosen, error) {
 
 	live, _ := m.liveBuckets(ctx, registered) // a sale can be stopped without knowing whether its version is current
 	for i, b := range live {
-		if i == 0 || b.Scope.SKUID != live[i-1].Scope.SKUID {
+		if i == 0 || b.Scope.VersionID() != live[i-1].Scope.VersionID() {
 			chosen.Sales = append(chosen.Sales, Sale{Version: b.Version()})
 		}
 		sale := &chosen.Sales[len(chosen.Sales)-1]
@@ -84,6 +86,22 @@ func (m *Manager) Choose(ctx context.Context, c Choice) (Chosen, error) {
 }
 
 func (m *Manager) chosenScopes(ctx context.Context, c Choice) ([]pgstore.RegisteredScope, error) {
+	if err := reservation.ValidateSaleID(c.ActivityID); err != nil { // to the registry an empty one is every activity
+		return nil, fmt.Errorf("activity: %w", err)
+	}
+	if !c.AllVersions {
+		return m.scopesOfOneVersion(ctx, c)
+	}
+
+	registered, err := m.postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{ActivityID: c.ActivityID, Live: true})
+	if err == nil && len(registered) == 0 {
+		err = fmt.Errorf("activity %s: %w", c.ActivityID, pgstore.ErrNotFound)
+	}
+
+	return registered, err
+}
+
+func (m *Manager) scopesOfOneVersion(ctx context.Context, c Choice) ([]pgstore.RegisteredScope, error) {
 	if c.Version == nil {
 		current, err := m.unambiguousVersion(ctx, c.ActivityID, c.toPause)
 		if err != nil {
@@ -197,6 +215,13 @@ func (c Chosen) Scopes() (scopes []reservation.Scope) {
 	return scopes
 }
 
+func (c Chosen) buckets() (all []stores.LiveBucket) {
+	for _, s := range c.Sales {
+		all = append(all, s.Live...)
+	}
+	return all
+}
+
 // whyLeftOut says why a bucket cannot take the state, or must not get it unless its sale is named exactly. It returns
 // the zero value for a bucket that is to be changed.
 func whyLeftOut(b stores.LiveBucket, target lua.State) LeftOut {
@@ -243,9 +268,13 @@ func (c Chosen) Lost() Chosen {
 }
 
 // forTimes leaves out the sales whose times cannot move. While others still sell, it also leaves out those that have
-// ended and were not named: somebody may have ended them on purpose. Error: [ErrNothingLeft].
-func (c Chosen) forTimes(t Times) (Chosen, error) {
-	skipEnded := !c.named && (t.Ends != nil || t.LongerBy > 0 || t.Starts != nil) && slices.ContainsFunc(c.Sales, Sale.Selling)
+// ended at the time of the preview and were not named: somebody may have ended them on purpose. Error: [ErrNothingLeft].
+func (c Chosen) forTimes(r RescheduleRequest, preview time.Time) (Chosen, error) {
+	ended := func(b stores.LiveBucket) bool { return !b.EndsAt.After(preview) }
+	selling := func(b stores.LiveBucket) bool { return !ended(b) && !isClosed(b) }
+	moves := r.Times.Ends != nil || r.Times.LongerBy > 0 || r.Times.Starts != nil
+	skipEnded := (!c.named || r.Filtered) && moves && slices.ContainsFunc(c.buckets(), selling)
+
 	lost := map[reservation.VersionID]bool{}
 	for _, id := range c.Lost().IDs() {
 		lost[id] = true
@@ -260,7 +289,7 @@ func (c Chosen) forTimes(t Times) (Chosen, error) {
 			return LeftOut{Why: texts.Say("left_out.drained", "command", texts.RebuildCommand(b.Scope.ActivityID))}
 		case lost[b.Scope.VersionID()]: // its other buckets must not get other times
 			return LeftOut{Why: texts.Say("left_out.lost")}
-		case skipEnded && b.Ended():
+		case skipEnded && ended(b):
 			return LeftOut{Why: texts.Say("left_out.ended")}
 		default:
 			return LeftOut{}

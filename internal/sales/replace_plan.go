@@ -127,6 +127,9 @@ func (m *Manager) isCampaign(ctx context.Context, buckets []stores.LiveBucket, s
 }
 
 // areInList reports whether the list has the SKU of each bucket, with the units and times that it has now.
+//
+// The times that were typed for a bucket, such as +10m, count only if the list names an earlier version, and so repeats
+// the request that made the bucket. In a list that names the bucket's own version, +10m is a new time.
 func (m *Manager) areInList(ctx context.Context, buckets []stores.LiveBucket, specs []Spec) (bool, error) {
 	ids := versionIDs(pgstore.ScopesOf(registeredOf(buckets)))
 	typed, err := m.postgres.Registry.TypedTimes(ctx, ids)
@@ -142,7 +145,7 @@ func (m *Manager) areInList(ctx context.Context, buckets []stores.LiveBucket, sp
 
 	return !slices.ContainsFunc(buckets, func(b stores.LiveBucket) bool {
 		spec, listed := bySKU[b.Scope.SKUID]
-		typedAgain := !b.Rescheduled && typed[b.Scope.VersionID()] == spec.typedTimes()
+		typedAgain := spec.Version < b.Scope.Version && !b.Rescheduled && typed[b.Scope.VersionID()] == spec.typedTimes()
 		sameTimes := typedAgain || spec.hasTimesOf(b.RegisteredScope)
 
 		return !listed || !sameTimes || spec.Buckets != b.Buckets || spec.Total != quotas[spec.SKUID]

@@ -202,8 +202,8 @@ func TestACampaignIsReplacedUntilItStarts(t *testing.T) {
 	}
 	b.wantOffered("a:10 b:20")
 
-	for i, version := range []int64{1, 1, 2} {
-		if result, err = replace(version, "a:11 c:30 d:40", "+200h"); err != nil || result.AlreadySo != (i > 0) || result.Described()[0].Version.Version != 2 {
+	for i := range 2 {
+		if result, err = replace(1, "a:11 c:30 d:40", "+200h"); err != nil || result.AlreadySo != (i > 0) || result.Described()[0].Version.Version != 2 {
 			t.Errorf("request %d: %+v, %v", i, result, err)
 		}
 		b.wantOffered("a:11 c:30 d:40")

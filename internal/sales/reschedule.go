@@ -21,7 +21,7 @@ import (
 type Times struct {
 	Starts, Ends *Instant
 	LongerBy     time.Duration // moves each version's own end; not together with Ends
-	// EndsWere, if set, is [EndsOf] the preview. A request that is sent twice then moves the times once.
+	// EndsWere, if set, is [EndsOf] the API's dry run. A call that a program repeats then moves the times once.
 	EndsWere string
 }
 
@@ -34,6 +34,19 @@ func (t Times) request() string {
 	typed := func(i *Instant) string { return cmp.Or(i, &Instant{}).text }
 
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d", t.EndsWere, typed(t.Starts), typed(t.Ends), t.LongerBy)))
+}
+
+// typed is the same whenever the same times are typed.
+func (t Times) typed() string {
+	typed := func(i *Instant) string {
+		if i == nil {
+			return "unchanged"
+		}
+
+		return typedTime(i.At, i.fromNow())
+	}
+
+	return fmt.Sprintln(typed(t.Starts), typed(t.Ends), t.LongerBy)
 }
 
 // Rescheduled is a version before and after its times were moved.
@@ -277,6 +290,11 @@ func (p Rescheduled) objection(purchases int64, instead alternatives) (field str
 // The registry is written first. So times in Redis that differ from it always mean that the change is unfinished or
 // that a failover undid it, which reconciliations report as times_changed. A call without times finishes it.
 func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t Times, actor, reason string) ([]Rescheduled, error) {
+	return m.setTimes(ctx, ids, RescheduleRequest{Times: t, Actor: actor, Reason: reason})
+}
+
+func (m *Manager) setTimes(ctx context.Context, ids []reservation.VersionID, r RescheduleRequest) ([]Rescheduled, error) {
+	t := r.Times
 	if err := t.check(ids); err != nil {
 		return nil, err
 	}
@@ -293,7 +311,10 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 	if len(ids) > 1 {
 		onlySKU = ""
 	}
-	if _, err := m.FollowOwners(ctx, ids[0].ActivityID, onlySKU, actor); err != nil {
+	if _, err := m.FollowOwners(ctx, ids[0].ActivityID, onlySKU, r.Actor); err != nil {
+		return nil, err
+	}
+	if err := m.CheckBasis(ctx, r.Seen, r); err != nil { // another confirmation may have had the lock first
 		return nil, err
 	}
 	plans, err := m.previewTimes(ctx, ids, t)
@@ -305,7 +326,7 @@ func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t T
 		change := salechange.New(salechange.Times(p.After.StartsAt.UnixMilli(), p.After.EndsAt.UnixMilli()), "")
 		moves[i] = pgstore.MovedTimes{Before: p.Before, After: p.After, Change: change, Request: t.request()}
 	}
-	if err := m.postgres.Registry.Reschedule(ctx, moves, actor, reason); err != nil {
+	if err := m.postgres.Registry.Reschedule(ctx, moves, r.Actor, r.Reason); err != nil {
 		return plans, err
 	}
 	if err := m.writeTimes(ctx, plans, moves); err != nil {

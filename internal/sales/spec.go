@@ -44,15 +44,15 @@ func (s Spec) WithTimes(starts, ends Instant) Spec {
 
 // typedTimes is the same whenever the same times are typed. It is stored, so its wording must stay.
 func (s Spec) typedTimes() string {
-	typed := func(at time.Time, in *time.Duration) string {
-		if in != nil {
-			return "+" + in.String()
-		}
+	return fmt.Sprintf("starts %s, ends %s, retention %s", typedTime(s.StartsAt, s.StartsIn), typedTime(s.EndsAt, s.EndsIn), s.Retention)
+}
 
-		return at.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
+func typedTime(at time.Time, fromNow *time.Duration) string {
+	if fromNow != nil {
+		return "+" + fromNow.String()
 	}
 
-	return fmt.Sprintf("starts %s, ends %s, retention %s", typed(s.StartsAt, s.StartsIn), typed(s.EndsAt, s.EndsIn), s.Retention)
+	return at.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano)
 }
 
 // hasTimesOf reports whether the description names the times that a version has now.
@@ -131,6 +131,14 @@ func (i *Instant) fromNow() *time.Duration {
 	}
 
 	return new(i.in)
+}
+
+// CountFrom makes a time such as +10m count from its preview, so that the confirmation applies the time that was shown.
+// The time "now" stays now: a sale cannot end before its last purchase.
+func (i *Instant) CountFrom(preview time.Time) {
+	if i.Relative && i.in != 0 {
+		i.At = preview.Add(i.in)
+	}
 }
 
 // String is what was written.

@@ -49,32 +49,21 @@ func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target
 	if len(scopes) == 0 {
 		return nil
 	}
-	// Stopping a sale is always safe. An outdated registry may not know that it was closed.
-	if target == lua.StateActive {
-		if err := m.authority.Verify(ctx); err != nil {
-			return err
-		}
-	}
-	snapshots := m.redis.SnapshotsWithStates(ctx, scopes)
-	byState, err := movable(scopes, snapshots, target, origin)
-	if err != nil {
-		return err
-	}
-	resumed, err := m.checkRegistered(ctx, scopes, byState[stateLost], target)
+	checked, err := m.checkChange(ctx, scopes, target, origin)
 	if err != nil {
 		return err
 	}
 	// This comes before Redis. Otherwise a waiting roll would mistake the change for a failover, and pause again.
 	// A roll's own resume has the roll's lock instead, and can be retried only while the roll is still recorded.
 	if origin != pgstore.PauseOfRoll {
-		if err := m.callOffRolls(ctx, resumed); err != nil {
+		if err := m.callOffRolls(ctx, checked.resumed); err != nil {
 			return err
 		}
 	}
-	if err := m.writeState(ctx, scopes, byState, target, origin, actor, reason); err != nil {
+	if err := m.writeState(ctx, scopes, checked.byState, target, origin, actor, reason); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(snapshots, func(s redisstore.Snapshot) bool { return s.Incomplete }) {
+	if !checked.incomplete {
 		return nil
 	}
 	// A stopped bucket that stays incomplete sells nothing either, and the daemon tries again.
@@ -82,6 +71,32 @@ func (m *Manager) change(ctx context.Context, scopes []reservation.Scope, target
 		return err
 	}
 	return nil
+}
+
+// checkedChange is a change of state that nothing refuses.
+type checkedChange struct {
+	byState    map[lua.State][]reservation.Scope // see [movable]
+	resumed    [][]pgstore.RegisteredScope       // see [Manager.checkRegistered]
+	incomplete bool                              // a bucket's rebuild is not verified
+}
+
+// checkChange makes the checks of [Manager.change], and changes nothing.
+func (m *Manager) checkChange(ctx context.Context, scopes []reservation.Scope, target lua.State, origin pgstore.PauseOrigin) (c checkedChange, err error) {
+	// Stopping a sale is always safe. An outdated registry may not know that it was closed.
+	if target == lua.StateActive {
+		if err := m.authority.Verify(ctx); err != nil {
+			return c, err
+		}
+	}
+
+	snapshots := m.redis.SnapshotsWithStates(ctx, scopes)
+	c.incomplete = slices.ContainsFunc(snapshots, func(s redisstore.Snapshot) bool { return s.Incomplete })
+	if c.byState, err = movable(scopes, snapshots, target, origin); err != nil {
+		return c, err
+	}
+	c.resumed, err = m.checkRegistered(ctx, scopes, c.byState[stateLost], target)
+
+	return c, err
 }
 
 // stateLost is the state of a scope without meta.

@@ -1579,9 +1579,6 @@ drained_note:
 retired_note:
   en: Redis no longer has this bucket. The roll had already moved its unsold units on, so it needs no repair.
   zh: Redis 中已没有此库存桶。未售出的库存在切换版本时已转走，因此无需修复。
-retyped:
-  en: 'You have changed the times since the last preview. This is their preview: confirm it again.'
-  zh: '上次预览后时间已被修改。以下是新的预览，请再次确认。'
 rolled_note:
   en: 'This version was rolled, and its unsold units have moved on. The totals of its buckets still include them. The sale continues in:'
   zh: 此版本已切换，未售出的库存已转走，但仍计在各库存桶的总量中。秒杀继续于：

@@ -426,6 +426,27 @@ replace.paused:
 change.already:
   en: 'It was already so: nothing has changed for buyers.'
   zh: '原本就是如此：对用户没有任何变化。'
+outdated.preview:
+  en: 'Not applied: the preview was out of date. Check the current state below before you confirm again.'
+  zh: '未执行：之前的预览已过时。请先核对下方的最新状态，再重新确认。'
+outdated.version:
+  en: 'The version has changed.'
+  zh: '版本已变更。'
+outdated.skus:
+  en: 'The list of SKUs has changed.'
+  zh: 'SKU 清单已变更。'
+outdated.stock:
+  en: 'The stock was adjusted.'
+  zh: '库存已被调整。'
+outdated.times:
+  en: 'The sale was rescheduled.'
+  zh: '秒杀时间已被调整。'
+outdated.states:
+  en: 'A sale was paused, resumed, closed or put on hold, or its hold was lifted.'
+  zh: '有秒杀被暂停、恢复或关闭，或其自动修复被暂停或恢复。'
+outdated.typed:
+  en: 'You have changed the times since that preview.'
+  zh: '你在上次预览后修改了时间。'
 change.nothing_resumed:
   en: 'Nothing was resumed.'
   zh: '没有恢复任何秒杀。'
