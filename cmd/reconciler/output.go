@@ -203,9 +203,14 @@ type question struct {
 // asks reports whether an operator at a terminal gets the questions that a script is spared.
 func (a *app) asks(c *consent) bool { return !c.dryRun && !c.yes && !c.force && a.canAsk() }
 
+// needsYes reports whether the change waits for a yes, however harmless it looks.
+func (c *consent) needsYes(q question) bool {
+	return c.outdated || (q.wholeActivity && !c.dryRun && !c.yes)
+}
+
 // confirm returns nil if the change may be made.
 func (a *app) confirm(ctx context.Context, c *consent, q question) error {
-	needsYes := c.outdated || (q.wholeActivity && !c.dryRun && !c.yes)
+	needsYes := c.needsYes(q)
 	if needsYes || q.cutsShort && a.asks(c) {
 		// Standard output is kept for the result.
 		if err := q.show(&result{a: &app{stdout: a.stderr, current: a.current}}); err != nil {

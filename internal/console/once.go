@@ -94,7 +94,8 @@ func (a *recordedAnswer) isFinal(of action) bool {
 // An answer that redirects only says "Paused." or the like, which is false once somebody has resumed. So an operator who
 // goes back to such a form after a later change gets a new preview.
 func (c *Console) earlierAnswer(ctx context.Context, form string, limit time.Duration) (*recordedAnswer, error) {
-	if unsettled, found := c.unsettled.LoadAndDelete(form); found {
+	unsettled, found := c.unsettled.LoadAndDelete(form)
+	if found {
 		answer, _ := unsettled.(*recordedAnswer)
 		c.settleForm(ctx, form, answer)
 	}

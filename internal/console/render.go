@@ -109,7 +109,8 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, status int, nam
 		Now: time.Now().UTC(), Changes: changes, Data: data, Once: rand.Text(),
 	}
 
-	switch done := c.takeDone(w, r); done {
+	done := c.takeDone(w, r)
+	switch done {
 	case "":
 	case doneOutdated:
 		p.Outdated = new(sales.OutdatedError).Why()
