@@ -492,9 +492,8 @@ func (s *staged) refresh(b *tab) {
 	b.signIn(changeToken, s.versionPath())
 	hold := func(reason string) {
 		b.t.Helper()
-		if err := s.daemon.Postgres.Registry.HoldScopes(b.t.Context(), s.spec.Scopes(), "bob", reason); err != nil {
-			b.t.Fatal(err)
-		}
+		s.exec(`UPDATE seckill.scope SET held_at = now(), held_by = 'bob', held_reason = $2 WHERE activity_id = $1 AND sku_id = $3 AND activity_version = $4`,
+			s.spec.ActivityID, reason, s.spec.SKUID, s.spec.Version)
 	}
 	shows := func(text string) bool {
 		return evaluate[bool](b, fmt.Sprintf(`window.tick().then(() => document.querySelector("main").innerText.includes(%q))`, text))
