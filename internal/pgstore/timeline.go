@@ -179,6 +179,7 @@ func (s *Store) ActivityRecords(ctx context.Context, scopes []RegisteredScope) (
 	return r, err
 }
 
+// claimGroups hides the action from the planner, which would otherwise also read the index of all activities' repairs.
 func claimGroups(ctx context.Context, db querier, span activitySpan) ([]AuditGroup, error) {
 	const ofSpan = `activity_id = $1 AND sku_id = ANY ($2) AND activity_version = ANY ($3)`
 	return query(ctx, db, func(row pgx.CollectableRow) (AuditGroup, error) {
@@ -188,7 +189,7 @@ func claimGroups(ctx context.Context, db querier, span activitySpan) ([]AuditGro
 	}, `SELECT action, cause, format('a:%s:s:%s:v:%s', $1::text, sku_id, activity_version), count(*), min(claimed_at), max(claimed_at) FROM (
 			SELECT '`+ActionReleased+`' AS action, coalesce(reason, '') AS cause, sku_id, activity_version, claimed_at FROM seckill.reservation_claim
 			WHERE outcome = 'FENCED' AND `+ofSpan+` AND reason IS DISTINCT FROM $5 AND reservation_id NOT IN (
-				SELECT subject COLLATE "C" FROM seckill.audit_log WHERE `+auditActivity+` = $1 AND at >= $4 AND action = 'repair_ended'
+				SELECT subject COLLATE "C" FROM seckill.audit_log WHERE `+auditActivity+` = $1 AND at >= $4 AND action || '' = 'repair_ended'
 				AND detail ->> 'outcome' = 'applied' AND detail ->> 'action' IN ('release', 'adopt', 'fence') AND NOT `+approvedOnly+`)
 			UNION ALL
 			SELECT '`+ActionRejected+`', CASE WHEN `+notForQuota+` THEN '`+worker.RecoveredRejected+`' ELSE reason END,
