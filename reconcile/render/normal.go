@@ -2,7 +2,6 @@ package render
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/seckill/reconciler/internal/texts"
 	"github.com/seckill/reconciler/reconcile"
@@ -72,21 +71,38 @@ func counted(phrase string, n int) texts.Text {
 	return texts.Say(phrase, "n", n)
 }
 
-// notableScopes are the buckets that are not consistent, or have one of the report's findings.
-func notableScopes(r *reconcile.Report) []reconcile.ScopeReport {
+// unlistedBuckets counts the consistent buckets that a table leaves out. Their verdict alone does not say that they agree
+// with the orders: a run of a few checks may not have compared them, and a difference may be brief or explained.
+type unlistedBuckets struct{ agreeing, differing, unchecked int }
+
+// splitScopes returns the buckets that are not consistent or have one of the report's findings, and counts the others.
+func splitScopes(r *reconcile.Report) (notable []reconcile.ScopeReport, others unlistedBuckets) {
 	hasFinding := map[reconcile.Scope]bool{}
 	for _, f := range r.Findings {
 		hasFinding[f.Scope] = true
 	}
 
-	return slices.DeleteFunc(slices.Clone(r.Scopes), func(s reconcile.ScopeReport) bool {
-		return s.Verdict == reconcile.VerdictConsistent && !hasFinding[s.Scope]
-	})
+	_, countsChecked := r.Summary[reconcile.CheckCountDrift]
+
+	for _, s := range r.Scopes {
+		switch {
+		case s.Verdict != reconcile.VerdictConsistent || hasFinding[s.Scope]:
+			notable = append(notable, s)
+		case s.Deviation != nil && *s.Deviation == 0:
+			others.agreeing++
+		case s.Deviation != nil && countsChecked:
+			others.differing++
+		default:
+			others.unchecked++
+		}
+	}
+
+	return notable, others
 }
 
-// normalLine counts what a table leaves out. It is zero if that is nothing.
-func normalLine(buckets int, findings normalFindings) texts.Text {
-	what := texts.Clauses(counted("report.normal_buckets", buckets), findings.text())
+// normalLine counts what is normal. It is zero if that is nothing.
+func normalLine(buckets unlistedBuckets, findings normalFindings) texts.Text {
+	what := texts.Clauses(counted("report.normal_buckets", buckets.agreeing), counted("report.normal_differing", buckets.differing), findings.text())
 	if what.IsZero() {
 		return what
 	}

@@ -61,6 +61,30 @@ func TestWhatIsNotNormalIsListedWithItsBucket(t *testing.T) {
 	}
 }
 
+func TestOnlyBucketsWhoseCountsAgreeAreSaidToAgree(t *testing.T) {
+	for name, c := range map[string]struct {
+		deviation     *int64
+		countsChecked bool
+		want          string
+	}{
+		"not counted":                    {nil, false, "This run did not check whether 1 bucket agrees"},
+		"a difference without its check": {new(int64(5)), false, "This run did not check whether 1 bucket agrees"},
+		"a difference that is no drift":  {new(int64(-3)), true, "; 1 bucket has a brief or explained difference."},
+	} {
+		r := normalDay(3, 0)
+		r.Scopes[1].Deviation = c.deviation
+
+		r.Summary = map[string]int{}
+		if c.countsChecked {
+			r.Summary[reconcile.CheckCountDrift] = 0
+		}
+
+		if table := write(t, render.FormatTable, settle(r)); !strings.Contains(table, c.want) || !strings.Contains(table, "Normal: 2 buckets agree") {
+			t.Errorf("%s:\n%s", name, table)
+		}
+	}
+}
+
 func TestTheManualShowsARealNormalDay(t *testing.T) {
 	report := write(t, render.FormatTable, settle(normalDay(10, 33)))
 	indented := "    " + strings.ReplaceAll(report, "\n\n", "\n\n    ")

@@ -22,7 +22,7 @@ const tableRows = 50
 func writeTable(w io.Writer, whole *reconcile.Report, t tally) error {
 	r, normal := withoutNormal(whole)
 	t = t.of(r)
-	notable := notableScopes(r)
+	notable, unlisted := splitScopes(r)
 
 	sheet := &tabular.Sheet{Language: t.language, Width: t.width}
 	switch {
@@ -57,7 +57,8 @@ func writeTable(w io.Writer, whole *reconcile.Report, t tally) error {
 	}
 
 	sheet.Gap()
-	sheet.Line(normalLine(len(r.Scopes)-len(notable), normal))
+	sheet.Line(counted("report.buckets_unchecked", unlisted.unchecked))
+	sheet.Line(normalLine(unlisted, normal))
 
 	return finishTable(w, sheet, r, t)
 }

@@ -109,6 +109,14 @@ report.normal_buckets:
   en: '{n} buckets agree with the orders'
   one: 1 bucket agrees with the orders
   zh: '{n} 个库存桶与订单一致'
+report.normal_differing:
+  en: '{n} buckets have a brief or explained difference'
+  one: 1 bucket has a brief or explained difference
+  zh: '{n} 个库存桶存在短暂的或已有解释的差异'
+report.buckets_unchecked:
+  en: This run did not check whether {n} buckets agree with the orders.
+  one: This run did not check whether 1 bucket agrees with the orders.
+  zh: 本次运行未检查 {n} 个库存桶是否与订单一致。
 report.normal_cancelled:
   en: '{n} cancelled orders hold their units'
   one: 1 cancelled order holds its unit
