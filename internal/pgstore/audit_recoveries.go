@@ -19,8 +19,11 @@ const (
 
 const (
 	// auditFirstAt and auditLastAt are the period that an entry tells of. Only a sum of recoveries has one of its own.
-	auditFirstAt = `coalesce((detail ->> 'first_at')::timestamptz, at)`
-	auditLastAt  = `coalesce((detail ->> 'last_at')::timestamptz, at)`
+	// The same keys in `orders_placed` are the times of its orders.
+	auditFirstAt = `coalesce(CASE WHEN ` + sumsRecoveries + ` THEN (detail ->> 'first_at')::timestamptz END, at)`
+	auditLastAt  = `coalesce(CASE WHEN ` + sumsRecoveries + ` THEN (detail ->> 'last_at')::timestamptz END, at)`
+
+	sumsRecoveries = `action IN ('` + ActionResent + `', '` + ActionReleased + `')`
 
 	// maxAuditDelay is more than the time for which the daemon sums recoveries before it writes their entry.
 	maxAuditDelay = 20 * time.Minute

@@ -73,7 +73,7 @@ func auditGroups(ctx context.Context, db querier, f AuditFilter) ([]AuditGroup, 
 		           WHEN action = 'supply_begun' THEN abs((detail ->> 'units')::bigint)
 		           WHEN action = 'transfer_planned' THEN (detail ->> 'amount')::bigint
 		           WHEN action = 'releases_approved' THEN (detail ->> 'in_flight')::bigint
-		           WHEN action IN ('`+ActionResent+`', '`+ActionReleased+`') THEN (detail ->> 'count')::bigint
+		           WHEN `+sumsRecoveries+` THEN (detail ->> 'count')::bigint
 		           WHEN jsonb_typeof(detail -> 'reservations') = 'array' THEN jsonb_array_length(detail -> 'reservations') END, 1))::bigint,
 		       min(id), max(id), min(`+auditFirstAt+`), max(`+auditLastAt+`),
 		       coalesce(min(detail ->> 'changes_en'), ''), coalesce(min(detail ->> 'changes_zh'), '')
