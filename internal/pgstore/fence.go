@@ -169,7 +169,7 @@ func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, wi
 		        WHERE c.outcome = 'FENCED' AND c.activity_id = s.activity_id AND c.sku_id = s.sku_id
 		          AND c.activity_version = s.activity_version AND c.bucket_id = s.bucket_id
 		          AND c.claimed_at > s.since AND c.reason IS DISTINCT FROM $7 AND `+notForQuota+` AND NOT `+rejectedInRedis+`
-		          AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.reservation_id = c.reservation_id))
+		          AND NOT EXISTS (SELECT FROM `+standingApprovals+` AS a WHERE a.reservation_id = c.reservation_id))
 		FROM s`,
 		parts.activities, parts.skus, parts.versions, parts.buckets, window.Microseconds(), reservation.TaskReleaseStorm, ReasonRefence, parts.tags,
 		CauseMaxRelease, limitActor)

@@ -53,7 +53,7 @@ func (t Task) recurrenceAdvice() texts.Text {
 func (s Tasks) HaltWasApproved(ctx context.Context, scopes []reservation.Scope) (approved bool, _ error) {
 	err := s.pool.QueryRow(ctx, `
 		SELECT EXISTS (SELECT FROM seckill.manual_task AS t WHERE scope = ANY ($1) AND kind = $2 AND cause = $3 AND state = 'resolved'
-		  AND EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.task_id = t.id))`,
+		  AND EXISTS (SELECT FROM `+standingApprovals+` AS a WHERE a.task_id = t.id))`,
 		splitScopes(scopes).tags, reservation.TaskReleaseStorm, CauseMaxRelease).Scan(&approved)
 	return approved, failed("look for approved halts", err)
 }

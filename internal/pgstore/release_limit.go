@@ -40,6 +40,9 @@ type Approvals map[string]int64
 // CoversNoSend is the cut-off time that withdraws an approval.
 const CoversNoSend = -1
 
+// standingApprovals are the approved releases that have not been withdrawn.
+const standingApprovals = `(SELECT reservation_id, task_id FROM seckill.approved_release WHERE cutoff_ms >= 0)`
+
 // Cover reports whether the release of a reservation that was last sent at that time is approved.
 func (a Approvals) Cover(id string, sentAtMS int64) bool {
 	cutoffMS, approved := a[id]

@@ -25,7 +25,7 @@ func (s *Store) SilentReleases(ctx context.Context, scopes []reservation.Scope, 
 		  AND claimed_at > (SELECT greatest(statement_timestamp() - $2::interval, max(decided_at)) FROM seckill.manual_task
 		      WHERE scope = ANY ($4) AND kind = $5 AND cause = $6 AND state IN ('rejected', 'resolved')
 		        AND decided_at <= statement_timestamp() AND decided_by IS DISTINCT FROM $7)
-		  AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.reservation_id = c.reservation_id)`,
+		  AND NOT EXISTS (SELECT FROM `+standingApprovals+` AS a WHERE a.reservation_id = c.reservation_id)`,
 		activityIDs, window, worker.CauseConsumed, parts.tags, reservation.TaskReleaseStorm, CauseMaxRelease, limitActor)
 }
 

@@ -155,7 +155,7 @@ func (s Tasks) dismissedAgo(ctx context.Context, of reservation.Task, tags []str
 		SELECT scope, (extract(epoch FROM clock_timestamp() - max(decided_at)) * 1000)::bigint FROM seckill.manual_task AS t
 		WHERE scope = ANY ($1) AND kind IN ($2, $7) AND split_part(cause, ': ', 1) = $3 AND state = ANY ($4)
 		  AND (state = 'rejected' OR decided_by IS DISTINCT FROM $5) AND decided_at IS NOT NULL AND ($6 OR decided_at <= clock_timestamp())
-		  AND NOT EXISTS (SELECT FROM seckill.approved_release AS a WHERE a.task_id = t.id)
+		  AND NOT EXISTS (SELECT FROM `+standingApprovals+` AS a WHERE a.task_id = t.id)
 		GROUP BY scope`, tags, of.Kind, taskkind.CauseName(of.Cause), states, actorOf(traits.Closer), traits.Dismissal.Permanent(), traits.FormerKind)
 	ago := map[string]time.Duration{}
 	if err == nil {
