@@ -199,7 +199,7 @@ var free = []string{
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock",
 
 	// Jobs, the lease and the mode.
-	"Jobs.Control", "Registry.Revision", "Registry.ActivityRevisions", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "LastCompleteStart", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
+	"Jobs.Control", "Registry.Revision", "Registry.ActivityRevisions", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "NotCheckedInRedis", "LastCompleteStart", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
 	"RequestFollowUp", "TakeRunRequests",
 
 	// Which buckets can get no further order.

@@ -336,6 +336,16 @@ func (s Runs) Last(ctx context.Context) ([]RunSummary, error) {
 		ORDER BY m.mode`)
 }
 
+// NotCheckedInRedis counts the buckets that a run has left out, because Redis had lost them after their sales had drained.
+func (s Runs) NotCheckedInRedis(ctx context.Context, id string) (buckets int, _ error) {
+	err := s.pool.QueryRow(ctx, `
+		SELECT coalesce(max(jsonb_array_length(not_checked_in_redis) + coalesce(not_checked_in_redis_omitted, 0)), 0)
+		FROM seckill.reconcile_run, jsonb_to_record(report) AS r (not_checked_in_redis jsonb, not_checked_in_redis_omitted integer)
+		WHERE run_id = $1`, id).Scan(&buckets)
+
+	return buckets, failed("count the buckets that run "+id+" did not check", err)
+}
+
 // LastCompleteStart is when the newest run that read everything began, or zero if there is none.
 func (s Runs) LastCompleteStart(ctx context.Context) (time.Time, error) {
 	var began *time.Time

@@ -277,7 +277,10 @@ func (f *facts) lastReconciliation() texts.Text {
 	if f.compared.ID == "" {
 		return texts.Say("money.not_compared")
 	}
-	return cmp.Or(counted("money.compared", int(f.now.Sub(f.compared.FinishedAt).Minutes())), texts.Say("money.just_compared"))
+
+	when := cmp.Or(counted("money.compared", int(f.now.Sub(f.compared.FinishedAt).Minutes())), texts.Say("money.just_compared"))
+
+	return texts.Sentences(when, counted("money.not_checked_in_redis", f.notCompared))
 }
 
 func next(todo []Problem) Line {
@@ -346,6 +349,7 @@ type facts struct {
 	fenceErr       error              // why the order trigger holds releases back
 	authorityErr   error              // why this PostgreSQL may not be the one that decides
 	compared       pgstore.RunSummary // the newest reconciliation of everything
+	notCompared    int                // the drained buckets that it has left out, because Redis had lost them
 	comparedDeeply time.Time          // when the newest deep one that read everything began
 	lost           lostCommits
 	drifts         []pgstore.Drift            // of the newest
@@ -452,7 +456,10 @@ func (f *facts) readLastReconciliation(ctx context.Context) error {
 			f.comparedDeeply = r.StartedAt
 		}
 	}
-	if f.compared.ID != "" && f.compared.Verdict != reconcile.VerdictConsistent {
+	if f.compared.ID != "" && err == nil {
+		f.notCompared, err = f.Postgres.Runs.NotCheckedInRedis(ctx, f.compared.ID)
+	}
+	if f.compared.ID != "" && err == nil && f.compared.Verdict != reconcile.VerdictConsistent {
 		f.drifts, err = f.Postgres.Runs.Drifts(ctx, f.compared.ID)
 	}
 	return cmp.Or(err, f.readLostCommits(ctx))

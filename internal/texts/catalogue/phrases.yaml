@@ -366,6 +366,10 @@ money.compared:
 money.just_compared:
   en: Redis and PostgreSQL were reconciled just now.
   zh: 刚刚完成对账。
+money.not_checked_in_redis:
+  en: That run did not check {n} buckets of ended sales in Redis, which had lost them.
+  one: That run did not check 1 bucket of an ended sale in Redis, which had lost it.
+  zh: 已结束秒杀的 {n} 个库存桶因 Redis 数据丢失，本次对账未在 Redis 中检查。
 money.not_compared:
   en: Redis and PostgreSQL have not been reconciled yet.
   zh: 尚未进行过对账。
