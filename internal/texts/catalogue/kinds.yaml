@@ -1704,9 +1704,9 @@ unreliable_view/time_zone_unnamed:
     zh: 守护进程按 UTC 读取视图，而在数据库或消费者的时区下，视图显示的有效订单或可用库存与之不同。有效订单可能被误判为已取消，因此不会暂扣、恢复或重新售卖任何库存，对账也不完整。
   steps:
     - en: >-
-        Name the zone in which your tables store their times, with a name such as America/Chicago for ZONE:
+        Name the zone in which your tables store their times, with a name such as `America/Chicago` for `ZONE`:
         `SELECT seckill.set_shop_time_zone('ZONE')`.
-      zh: 指定表中时间所用的时区，把 ZONE 换成 Asia/Shanghai 这样的名称：`SELECT seckill.set_shop_time_zone('ZONE')`。
+      zh: 指定表中时间所用的时区，把 `ZONE` 换成 `Asia/Shanghai` 这样的名称：`SELECT seckill.set_shop_time_zone('ZONE')`。
 
 gateway_unhealthy:
   title:
