@@ -91,6 +91,7 @@ func TestSuspiciousKeysAreWarnedAbout(t *testing.T) {
 		{newKeys: "1:2: s3cret", want: "whitespace"},
 		{newKeys: "1:2:ok\n1:3:${s3cret}", want: "expanded"},
 		{newKeys: "1:2:s3cret spring-sale:3:s3cret\n", want: "folded"},
+		{newKeys: "1:2:s3cret 11.11:3:s3cret", want: "folded"},
 		{newKeys: "1:2:s3cret,1:3:s3cret", want: "folded"},
 		{newKeys: `1:2:s3cret\n1:3:s3cret`, want: "folded"},
 	} {

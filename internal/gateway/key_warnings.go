@@ -8,7 +8,7 @@ import (
 )
 
 // furtherEntry finds the start of another ACTIVITY:VERSION:KEY within a key.
-var furtherEntry = regexp.MustCompile(`([\s,;]|\\n)[\w-]+:\d+:`)
+var furtherEntry = regexp.MustCompile(`([\s,;]|\\n)[\w.-]+:\d+:`)
 
 // warnAboutKeys logs the keys that were probably not meant as they were read. They are never corrected, because that
 // would change the reservation ids of a running shop.
