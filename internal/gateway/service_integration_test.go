@@ -37,6 +37,8 @@ func TestAPurchaseFromClickToOrder(t *testing.T) {
 		t.Run(target.Name, func(t *testing.T) {
 			t.Parallel()
 			sale := newSale(t, target)
+			sale.scope.ActivityID += ".11"
+			sale.scope.SKUID = "SW10002.1"
 			sale.settings.RocketMQ.SendRate = 1e-9 // the daemon's limit, like its observe mode, must not matter
 			s := start(t, sale.settings)
 			sale.open(2)
