@@ -444,6 +444,25 @@ func TestAFormFromTheHistoryDoesNotClaimAPauseThatWasLifted(t *testing.T) {
 	s.wantScope("sku", 7, lua.StateActive)
 }
 
+// A rebuild pauses and resumes its buckets after the first click has got its answer.
+func TestARebuildDoesNotOutdateItsOwnSecondClick(t *testing.T) {
+	t.Parallel()
+
+	s := newShop(t, asOperator(t))
+	v := s.browser(changeToken)
+	preview := actionCases()["/activities/{activity}/rebuild"].open(s, v)()
+
+	v.press(preview, "approve", "checked")
+	stacktest.Await(t, "the rebuild has ended", func() bool {
+		return !strings.Contains(v.page(s.activityPath()+"/rebuild?progress=1"), "data-refresh")
+	})
+
+	reads(t, v.press(preview, "approve", "checked"), "!"+outOfDate)
+	if n := s.ownCommands(); n != 1 {
+		t.Errorf("%d requests have left audit entries, want 1", n)
+	}
+}
+
 func TestAPauseReachesRedisAlthoughPostgreSQLTakesNoForm(t *testing.T) {
 	t.Parallel()
 

@@ -89,10 +89,16 @@ func (a *recordedAnswer) isFinal(of action) bool {
 	return a.Status == http.StatusOK || a.Status == http.StatusSeeOther || (of.partial && a.Status < http.StatusInternalServerError)
 }
 
+// announcesResult reports a redirect that only says "Paused." or the like. One to a rebuild's progress says nothing.
+func (a *recordedAnswer) announcesResult() bool {
+	done, err := http.ParseSetCookie(a.Fields.Get("Set-Cookie"))
+	return a.Status == http.StatusSeeOther && err == nil && done.Value != ""
+}
+
 // earlierAnswer returns nil if this request is to make the change.
 //
-// An answer that redirects only says "Paused." or the like, which is false once somebody has resumed. So an operator who
-// goes back to such a form after a later change gets a new preview.
+// "Paused." is false once somebody has resumed. So an operator who goes back to such a form after a later change gets a
+// new preview.
 func (c *Console) earlierAnswer(ctx context.Context, form string, limit time.Duration) (*recordedAnswer, error) {
 	unsettled, found := c.unsettled.LoadAndDelete(form)
 	if found {
@@ -101,7 +107,7 @@ func (c *Console) earlierAnswer(ctx context.Context, form string, limit time.Dur
 	}
 
 	answer, err := c.claimForm(ctx, form, limit)
-	if err != nil || answer == nil || answer.Status != http.StatusSeeOther {
+	if err != nil || answer == nil || !answer.announcesResult() {
 		return answer, err
 	}
 
