@@ -244,12 +244,12 @@ func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Cr
 		return err
 	}
 
-	a.warn(sumUpAlike(a.translated(creation.Warnings))...)
+	a.warn(a.translated(sumUpAlike(creation.Warnings))...)
 	for _, warning := range slices.Concat(creation.Cautions, creation.Omitted.Warnings(), creation.UnreadySummed) {
 		a.warn(warning.In(a.language()))
 	}
 
-	slips := sumUpAlike(a.translated(creation.Slips))
+	slips := a.translated(sumUpAlike(creation.Slips))
 	if !list.Doubt.IsZero() {
 		slips = append(slips, texts.Sentences(list.Summary(), list.Doubt).In(a.language())+" (--units-column)")
 	}
@@ -264,14 +264,14 @@ func (a *app) reviewCreation(ctx context.Context, out *result, creation sales.Cr
 var skuInWarning = regexp.MustCompile(`(?:SKU |:s:)([\w.-]+)`)
 
 // sumUpAlike makes one warning of those that differ only in their SKU.
-func sumUpAlike(warnings []string) (summed []string) {
+func sumUpAlike(warnings []texts.Text) (summed []texts.Text) {
 	position := map[string]int{}
 	others := map[int][]string{}
 
 	for _, warning := range warnings {
-		pattern := skuInWarning.ReplaceAllString(warning, "")
+		pattern := skuInWarning.ReplaceAllString(warning.EN, "")
 		first, repeated := position[pattern]
-		sku := skuInWarning.FindStringSubmatch(warning)
+		sku := skuInWarning.FindStringSubmatch(warning.EN)
 
 		if repeated && sku != nil {
 			others[first] = append(others[first], sku[1])
@@ -283,7 +283,9 @@ func sumUpAlike(warnings []string) (summed []string) {
 	}
 
 	for first, skus := range others {
-		summed[first] += ". " + texts.Say("ready.likewise", "n", len(skus), "skus", strings.Join(skus, ", ")).EN
+		warning := summed[first]
+		warning.EN = strings.TrimSuffix(warning.EN, ".") + "."
+		summed[first] = texts.Sentences(warning, texts.Say("ready.likewise", "n", len(skus), "skus", strings.Join(skus, ", ")))
 	}
 
 	return summed
