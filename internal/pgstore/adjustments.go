@@ -38,7 +38,7 @@ func (s *Store) CheckAdjustment(ctx context.Context, r transfer.SupplyRequest) e
 	return failed("check the stock adjustment", checkAdjustment(ctx, s.pool, r))
 }
 
-func refuseUnopened() error { return transfer.RefuseSupply(texts.Say("supply.unopened")) }
+var errUnopened = fmt.Errorf("%w: the roll to this version is not finished", transfer.ErrSupplyRefused)
 
 func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest) error {
 	var successor int64
@@ -54,7 +54,7 @@ func checkAdjustment(ctx context.Context, db querier, r transfer.SupplyRequest) 
 	case successor != 0:
 		return transfer.RefuseSupply(texts.Say("supply.rolling", "activity", r.Key.ActivityID, "next", successor))
 	case unopened: // resumed by hand; the shop may have no total for it yet
-		return refuseUnopened()
+		return transfer.RefuseSupplyAs(errUnopened, texts.Say("supply.unopened"))
 	case repeated:
 		return transfer.RefuseSupply(texts.Say("supply.just_started"))
 	case r.Units > 0 && reference:

@@ -85,7 +85,7 @@ func setLevels(ctx context.Context, tx pgx.Tx, all []StockCorrection) (committed
 
 func (c StockCorrection) whyRefused(ctx context.Context, tx pgx.Tx) error {
 	err := checkAdjustment(ctx, tx, transfer.SupplyRequest{Key: c.Key})
-	if ownRoll := c.Opening && errors.Is(err, refuseUnopened()); err != nil && !ownRoll {
+	if ownRoll := c.Opening && errors.Is(err, errUnopened); err != nil && !ownRoll {
 		return err
 	}
 	return ErrCorrectedMeanwhile
