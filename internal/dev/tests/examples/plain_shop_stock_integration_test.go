@@ -132,7 +132,7 @@ func TestOneStockRowServesRollsAndRounds(t *testing.T) {
 	s.wantText(err.Error(), "has 84 free, which is 5 too few")
 
 	cancel(9) // of the first round
-	s.Run(s.command("supply", 4, "--add", "1", "--reason", "cancelled")...)
+	s.Run(s.command("supply", 4, "--add", "1", "--reason", "cancelled in the first round")...)
 	s.Roll(2)
 	s.wantHealthy("after a roll of the new round")
 }
