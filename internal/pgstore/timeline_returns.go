@@ -25,12 +25,15 @@ func withExactReturns(ctx context.Context, db querier, span activitySpan, groups
 	returns := map[string][]*AuditGroup{} // by bucket
 	for i := range groups {
 		if g := &groups[i]; g.Action == "return" {
-			g.Variant, returns[g.Place] = VariantReturned, append(returns[g.Place], g)
+			g.Variant = VariantReturned
+			returns[g.Place] = append(returns[g.Place], g)
 		}
 	}
+
 	if len(returns) == 0 {
 		return groups, nil
 	}
+
 	// A rebuild has restored every order, so restores are read only for the returns that look void without them.
 	void, err := readVoidReturns(ctx, db, span, nil)
 	if len(void) > 0 && err == nil {
@@ -40,12 +43,16 @@ func withExactReturns(ctx context.Context, db querier, span activitySpan, groups
 		}
 		void, err = readVoidReturns(ctx, db, span, doubted)
 	}
+
 	for _, v := range void {
 		if i := slices.IndexFunc(returns[v.Scope], func(g *AuditGroup) bool { return g.FirstID <= v.EntryID && v.EntryID <= g.LastID }); i >= 0 {
 			returns[v.Scope][i].Amount -= int64(len(v.Reservations))
 		}
 	}
-	return slices.DeleteFunc(groups, func(g AuditGroup) bool { return g.Action == "return_skipped" || g.Action == "return" && g.Amount <= 0 }), err
+
+	return slices.DeleteFunc(groups, func(g AuditGroup) bool {
+		return g.Action == "return_skipped" || (g.Action == "return" && g.Amount <= 0)
+	}), err
 }
 
 // readVoidReturns considers the restores of the given reservations only.

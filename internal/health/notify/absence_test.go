@@ -120,7 +120,10 @@ func (d *stoppedConsumer) play(ctx context.Context) []pgstore.Incident {
 func TestAStoppedConsumerIsOneIncidentWithAllItsBuyers(t *testing.T) {
 	t.Parallel()
 
-	const stopAt, backAt = 32 * time.Second, 152 * time.Second
+	const (
+		stopAt = 32 * time.Second
+		backAt = 152 * time.Second
+	)
 
 	late := evenly(120, backAt-18*time.Second, backAt)
 	before := evenly(9, 0, stopAt-time.Second)
