@@ -17,12 +17,6 @@ import (
 // the jobs [JobReconcileQuick] and [JobTransfer], and obeys their pauses.
 const FailoverWatch = JobReconcileQuick + "/failover"
 
-const (
-	// Just after a failover, a pool may still lead to the old master.
-	reapplyAttempts = 3
-	reapplyPause    = 250 * time.Millisecond
-)
-
 // newFailoverWatch uses the workers' connections: they are the first to follow a failover, and no reconciliation occupies them.
 func (d *Daemon) newFailoverWatch() *reconcilerun.FailoverWatch {
 	return &reconcilerun.FailoverWatch{Redis: d.Redis, Postgres: d.Postgres, Searched: d.lostVersions.renewLists}
@@ -93,8 +87,8 @@ func (d *Daemon) reapplyLostChanges(ctx context.Context, watch *reconcilerun.Fai
 	runner := reconcilerun.NewRunner(d.Postgres, d.cfg, holder(), d.log)
 	runner.Reconciler = d.Services.Repairer.Reconciler(d.LogChanges(d.Redis), d.allocatorOn(d.Services))
 
-	for attempt := range reapplyAttempts {
-		schedule.Sleep(ctx, time.Duration(attempt)*reapplyPause)
+	for attempt := range reconcilerun.AttemptsAfterFailover {
+		schedule.Sleep(ctx, time.Duration(attempt)*reconcilerun.PauseAfterFailover)
 
 		lost, err := watch.LostChanges(ctx, nodes)
 		if err != nil {

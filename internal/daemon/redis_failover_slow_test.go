@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/config"
+	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/dev/devstack"
+	"github.com/seckill/reconciler/internal/dev/devstack/saletest"
 	"github.com/seckill/reconciler/internal/dev/devstack/stacktest"
 )
 
@@ -39,6 +41,12 @@ func TestSlowChangesThatAClusterFailoverLosesAreReappliedAtOnce(t *testing.T) {
 	changes := s.awaitLostChanges()
 	s.serve().awaitLog(1, logHolding)
 	s.must(nil, cluster.AwaitReplicas(t.Context()))
+
+	// As in production, the reconciliation's own pool knows the old masters.
+	s.must(nil, s.operator().Jobs.RequestRun(t.Context(), daemon.JobReconcileQuick, "test"))
+	stacktest.Await(t, "a reconciliation", func() bool {
+		return saletest.Value[bool](t, s.db, `SELECT EXISTS (SELECT FROM seckill.reconcile_run WHERE verdict IS NOT NULL)`)
+	})
 
 	masters, err := cluster.Masters(t.Context())
 	s.must(nil, err)

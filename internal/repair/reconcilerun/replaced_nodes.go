@@ -7,8 +7,10 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -77,14 +79,34 @@ func (r *Runner) replacedNodes(ctx context.Context, q Request) redisstore.NodeId
 	}
 
 	reconciled, _ := r.Store.RedisNodes(ctx)
-	now, _ := r.Redis.IdentifyNodes(ctx, reconciled)
-	replaced := now.ReplacedSince(reconciled)
+	replaced := r.identify(ctx, reconciled).ReplacedSince(reconciled)
 
 	if !q.Options.Deep {
 		r.oversized.removeFrom(replaced)
 	}
 
 	return replaced
+}
+
+// Just after a failover, a pool may still lead to the old master. The first failed call makes the pool look for the new one.
+const (
+	AttemptsAfterFailover = 3
+	PauseAfterFailover    = 250 * time.Millisecond
+)
+
+// identify returns the identities of the nodes that answer. Without its further attempts, the run that follows a failover
+// would take the new master for the old one, and leave its lost reservations to the next run.
+func (r *Runner) identify(ctx context.Context, nodes redisstore.NodeIdentities) (now redisstore.NodeIdentities) {
+	for attempt := range AttemptsAfterFailover {
+		schedule.Sleep(ctx, time.Duration(attempt)*PauseAfterFailover)
+
+		var err error
+		if now, err = r.Redis.IdentifyNodes(ctx, nodes); err == nil {
+			break
+		}
+	}
+
+	return now
 }
 
 // noteReconciled records the nodes on which the run has compared everything, and has left nothing that the next one would miss.
