@@ -38,11 +38,16 @@ const shownReason = `left(regexp_replace(reason, '[[:cntrl:]\x60]', ' ', 'g'), 1
 // answersSampled is how many of the newest orders, and of the rejections before them, [Store.ReasonsBeforeOrders] reads.
 const answersSampled = 5000
 
-// ReasonsBeforeOrders counts an activity's newest orders since a time, by the reason of the rejection that directly preceded
-// each in its SKU. The key "" counts those that follow an order, or a rejection without a reason.
-func (s *Store) ReasonsBeforeOrders(ctx context.Context, activityID string, since time.Time) (map[string]int, error) {
+// OrdersAfter counts orders by the answer that directly preceded each in its SKU.
+type OrdersAfter struct {
+	Order     int
+	Rejection map[string]int // by its reason, which may be empty
+}
+
+// ReasonsBeforeOrders counts an activity's newest orders since a time.
+func (s *Store) ReasonsBeforeOrders(ctx context.Context, activityID string, since time.Time) (OrdersAfter, error) {
 	type count struct {
-		Reason string
+		Reason *string // nil after an order
 		Orders int
 	}
 
@@ -51,19 +56,24 @@ func (s *Store) ReasonsBeforeOrders(ctx context.Context, activityID string, sinc
 			SELECT * FROM (SELECT activity_id, sku_id, claimed_at, NULL::text AS reason, true AS is_order FROM seckill.reservation_claim
 			               WHERE outcome = 'ORDER' AND claimed_at > $2 ORDER BY claimed_at DESC LIMIT $3) AS c WHERE `+mayBeOfActivity+`),
 		rejected AS (
-			SELECT * FROM (SELECT activity_id, sku_id, claimed_at, `+shownReason+`, false FROM seckill.reservation_claim
+			SELECT * FROM (SELECT activity_id, sku_id, claimed_at, coalesce(`+shownReason+`, ''), false FROM seckill.reservation_claim
 			               WHERE `+rejectedByShop+` AND claimed_at > $2 AND claimed_at < (SELECT max(claimed_at) FROM ordered)
 			               ORDER BY claimed_at DESC LIMIT $3) AS c WHERE `+mayBeOfActivity+`),
 		answers AS (
 			SELECT is_order, claimed_at, lag(reason) OVER (PARTITION BY sku_id ORDER BY claimed_at) AS before
 			FROM (TABLE ordered UNION ALL TABLE rejected) AS c)
-		SELECT coalesce(before, ''), count(*) FROM answers
+		SELECT before, count(*) FROM answers
 		WHERE is_order AND claimed_at > (SELECT min(claimed_at) FROM rejected) GROUP BY 1`, activityID, since, answersSampled)
 
-	byReason := make(map[string]int, len(counts))
+	after := OrdersAfter{Rejection: map[string]int{}}
+
 	for _, c := range counts {
-		byReason[c.Reason] = c.Orders
+		if c.Reason == nil {
+			after.Order = c.Orders
+		} else {
+			after.Rejection[*c.Reason] = c.Orders
+		}
 	}
 
-	return byReason, err
+	return after, err
 }

@@ -57,21 +57,25 @@ func because(reason string, rejections []rejection) run {
 func TestWhenARunNotifies(t *testing.T) {
 	t.Parallel()
 
-	members := map[string]int{"stranger": 8, "": 2}
+	after := func(order int, reason string, rejection int) pgstore.OrdersAfter {
+		return pgstore.OrdersAfter{Order: order, Rejection: map[string]int{reason: rejection}}
+	}
+	members := after(2, "stranger", 8)
 
 	for name, c := range map[string]struct {
 		run         run
-		ordersAfter map[string]int
+		ordersAfter pgstore.OrdersAfter
 		want        bool
 	}{
-		"after a minute":             {because("error", rejected(20, 20, time.Minute)), nil, true},
-		"before":                     {because("error", rejected(2000, 2000, 59*time.Second)), nil, false},
+		"after a minute":             {because("error", rejected(20, 20, time.Minute)), pgstore.OrdersAfter{}, true},
+		"before":                     {because("error", rejected(2000, 2000, 59*time.Second)), pgstore.OrdersAfter{}, false},
 		"a routine reason":           {because("stranger", rejected(99, 99, time.Hour)), members, false},
 		"too often even for that":    {because("stranger", rejected(100, 100, time.Minute)), members, true},
 		"a new reason":               {because("error", rejected(20, 20, time.Minute)), members, true},
-		"the same failure again":     {because("error", rejected(20, 20, time.Minute)), map[string]int{"error": 1}, true},
-		"a reason that was rare":     {because("risk", rejected(20, 20, time.Minute)), map[string]int{"risk": 10, "": 90}, true},
-		"no reason is never routine": {because("", rejected(20, 20, time.Minute)), map[string]int{"": 90}, true},
+		"the same failure again":     {because("error", rejected(20, 20, time.Minute)), after(0, "error", 1), true},
+		"a reason that was rare":     {because("risk", rejected(20, 20, time.Minute)), after(90, "risk", 10), true},
+		"no reason, all of a sudden": {because("", rejected(20, 20, time.Minute)), after(90, "", 0), true},
+		"no reason, as always":       {because("", rejected(99, 99, time.Hour)), after(2, "", 8), false},
 	} {
 		if got := c.run.notifies(routineReasons(c.ordersAfter)); got != c.want {
 			t.Errorf("%s: notifies: %t", name, got)
@@ -86,7 +90,7 @@ func TestASaleThatRejectsAtRandomStaysQuiet(t *testing.T) {
 	random := seeded.Rand(t)
 
 	for _, percent := range []int{10, 20, 30, 40, 50, 60, 70, 80, 100} {
-		ordersAfter := map[string]int{}
+		ordersAfter := pgstore.OrdersAfter{Rejection: map[string]int{}}
 		sinceOrder := 0
 		longest := 0
 
@@ -98,7 +102,12 @@ func TestASaleThatRejectsAtRandomStaysQuiet(t *testing.T) {
 				continue
 			}
 
-			ordersAfter[strings.Repeat("stranger", min(sinceOrder, 1))]++
+			if sinceOrder == 0 {
+				ordersAfter.Order++
+			} else {
+				ordersAfter.Rejection["stranger"]++
+			}
+
 			sinceOrder = 0
 		}
 

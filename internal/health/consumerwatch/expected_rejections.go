@@ -28,15 +28,15 @@ const (
 
 // routineReasons returns the reasons that the shop has given directly before a third of its orders, as in a sale for members.
 // One earlier failure precedes only one order, however many buyers it has cost.
-func routineReasons(ordersAfter map[string]int) map[string]bool {
-	orders := 0
-	for _, n := range ordersAfter {
+func routineReasons(ordersAfter pgstore.OrdersAfter) map[string]bool {
+	orders := ordersAfter.Order
+	for _, n := range ordersAfter.Rejection {
 		orders += n
 	}
 
 	routine := map[string]bool{}
-	for reason, n := range ordersAfter {
-		routine[reason] = reason != "" && n >= routineOrders && 3*n >= orders
+	for reason, n := range ordersAfter.Rejection {
+		routine[reason] = n >= routineOrders && 3*n >= orders
 	}
 
 	return routine
