@@ -173,7 +173,9 @@ func (r *run) nothingToCompare() string {
 	switch {
 	case r.expiryErr != nil, r.noRegistry:
 		return ""
-	case r.report.Resting+len(r.report.NotCheckedInRedis) > 0:
+	case len(r.report.NotCheckedInRedis) > 0:
+		return "every sale has ended: those that Redis has lost were not checked there, and any others were consistent within the last hour"
+	case r.report.Resting > 0:
 		return "every sale has ended and stands still, and was consistent within the last hour"
 	case len(r.over) > 0:
 		return "every scope that is registered and selected is past its retention, as Redis says too"
