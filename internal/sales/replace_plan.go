@@ -146,7 +146,7 @@ func (m *Manager) areInList(ctx context.Context, buckets []stores.LiveBucket, sp
 	return !slices.ContainsFunc(buckets, func(b stores.LiveBucket) bool {
 		spec, listed := bySKU[b.Scope.SKUID]
 		typedAgain := spec.Version < b.Scope.Version && !b.Rescheduled && typed[b.Scope.VersionID()] == spec.typedTimes()
-		sameTimes := typedAgain || spec.hasTimesOf(b.RegisteredScope)
+		sameTimes := typedAgain || (spec.hasTimesOf(b.RegisteredScope) && spec.hasRetentionOf(b.RegisteredScope))
 
 		return !listed || !sameTimes || spec.Buckets != b.Buckets || spec.Total != quotas[spec.SKUID]
 	}), nil

@@ -302,3 +302,25 @@ func TestACampaignWithAReservationIsNotReplaced(t *testing.T) {
 		b.wantOffered(map[bool]string{false: "a:9 b:20:PAUSED", true: "a:10 b:20:PAUSED"}[lostAgain])
 	}
 }
+
+func TestAReplacementChangesOnlyTheRetentionOfARescheduledCampaign(t *testing.T) {
+	t.Parallel()
+
+	b := newBench(t).tomorrow("a:10")
+	_, err := b.Reschedule(t.Context(), sales.RescheduleRequest{ActivityID: b.spec.ActivityID, Times: sales.Times{LongerBy: time.Hour}})
+	b.succeeds(err)
+
+	before := b.buckets()[0]
+	specs := b.list(1, "a:10", before.StartsAt.Format(time.RFC3339Nano), before.EndsAt.Format(time.RFC3339Nano))
+	specs[0].Retention = 2 * sales.DefaultRetention
+
+	_, err = b.Replace(t.Context(), asking(specs))
+	b.succeeds(err)
+
+	kept := func(r pgstore.RegisteredScope) bool {
+		return r.RetentionUntil.Sub(r.EndsAt) == 2*sales.DefaultRetention
+	}
+	if !slices.ContainsFunc(b.buckets(), kept) {
+		t.Errorf("no version has the new retention: %+v", b.buckets())
+	}
+}

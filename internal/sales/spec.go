@@ -59,7 +59,14 @@ func typedTime(at time.Time, fromNow *time.Duration) string {
 func (s Spec) hasTimesOf(r pgstore.RegisteredScope) bool {
 	v, _ := s.registration()
 
-	return v.StartsAt.Equal(r.StartsAt) && v.EndsAt.Equal(r.EndsAt) && (r.Rescheduled || v.RetentionUntil.Equal(r.RetentionUntil))
+	return v.StartsAt.Equal(r.StartsAt) && v.EndsAt.Equal(r.EndsAt) && (r.Rescheduled || s.hasRetentionOf(r))
+}
+
+// hasRetentionOf reports whether the keys would expire when those of the version do.
+func (s Spec) hasRetentionOf(r pgstore.RegisteredScope) bool {
+	v, _ := s.registration()
+
+	return v.RetentionUntil.Equal(r.RetentionUntil)
 }
 
 // ID names the version.
