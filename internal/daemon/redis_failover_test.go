@@ -71,7 +71,7 @@ func (l lostChanges) make() {
 	s.must(manager.Pause(ctx, sales.StateRequest{Choice: choice(l.paused), ActionOptions: by}))
 	s.must(manager.Resume(ctx, sales.StateRequest{Choice: choice(l.resumed), ActionOptions: by}))
 	s.must(manager.Close(ctx, sales.StateRequest{Choice: choice(l.closed), ActionOptions: by}))
-	s.must(manager.SetTimes(ctx, []reservation.VersionID{l.ended.scope.VersionID()}, sales.Times{Ends: &sales.Instant{At: time.Now()}}, "ann", "over"))
+	s.must(manager.SetTimes(ctx, []reservation.VersionID{l.ended.scope.VersionID()}, sales.RescheduleRequest{Times: sales.Times{Ends: &sales.Instant{At: time.Now()}}, Actor: "ann", Reason: "over"}))
 	s.must(manager.Adjustment(ctx, sales.Adjustment{SupplyRequest: withdrawal}))
 }
 

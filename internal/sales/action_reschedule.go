@@ -58,7 +58,7 @@ func (m *Manager) Reschedule(ctx context.Context, r RescheduleRequest) (change S
 		return change, err
 	}
 
-	plans, err = m.setTimes(ctx, change.IDs(), r)
+	plans, err = m.SetTimes(ctx, change.IDs(), r)
 	if err != nil {
 		return change, err
 	}

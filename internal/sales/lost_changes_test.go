@@ -139,7 +139,7 @@ func TestLostTimes(t *testing.T) {
 	} {
 		t.Logf("%+v", c)
 		times := sales.Times{Starts: &sales.Instant{At: at(c.registered.starts)}, Ends: &sales.Instant{At: at(c.registered.ends)}}
-		_, err := b.SetTimes(t.Context(), []reservation.VersionID{b.spec.Scopes()[0].VersionID()}, times, "ann", "")
+		_, err := b.SetTimes(t.Context(), []reservation.VersionID{b.spec.Scopes()[0].VersionID()}, sales.RescheduleRequest{Times: times, Actor: "ann"})
 		b.succeeds(err)
 
 		b.writeMeta("starts_at_ms", at(c.inRedis.starts).UnixMilli(), "ends_at_ms", at(c.inRedis.ends).UnixMilli())
@@ -200,7 +200,7 @@ func (b bench) backUpRegistry() (restore func()) {
 func (b bench) endIn(d time.Duration) {
 	b.t.Helper()
 
-	_, err := b.SetTimes(b.t.Context(), []reservation.VersionID{b.spec.ID()}, sales.Times{Ends: &sales.Instant{At: time.Now().Add(d)}}, "ann", "")
+	_, err := b.SetTimes(b.t.Context(), []reservation.VersionID{b.spec.ID()}, sales.RescheduleRequest{Times: sales.Times{Ends: &sales.Instant{At: time.Now().Add(d)}}, Actor: "ann"})
 	b.succeeds(err)
 }
 

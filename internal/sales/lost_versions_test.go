@@ -75,7 +75,7 @@ func TestVersionsThatPostgresHasLostAreRegisteredAgain(t *testing.T) {
 		b.succeeds(err)
 	}
 	postpones := func(b bench) {
-		_, err := b.SetTimes(b.t.Context(), []reservation.VersionID{b.spec.ID()}, sales.Times{LongerBy: time.Hour}, "ann", "")
+		_, err := b.SetTimes(b.t.Context(), []reservation.VersionID{b.spec.ID()}, sales.RescheduleRequest{Times: sales.Times{LongerBy: time.Hour}, Actor: "ann"})
 		b.succeeds(err)
 	}
 

@@ -289,11 +289,7 @@ func (p Rescheduled) objection(purchases int64, instead alternatives) (field str
 //
 // The registry is written first. So times in Redis that differ from it always mean that the change is unfinished or
 // that a failover undid it, which reconciliations report as times_changed. A call without times finishes it.
-func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, t Times, actor, reason string) ([]Rescheduled, error) {
-	return m.setTimes(ctx, ids, RescheduleRequest{Times: t, Actor: actor, Reason: reason})
-}
-
-func (m *Manager) setTimes(ctx context.Context, ids []reservation.VersionID, r RescheduleRequest) ([]Rescheduled, error) {
+func (m *Manager) SetTimes(ctx context.Context, ids []reservation.VersionID, r RescheduleRequest) ([]Rescheduled, error) {
 	t := r.Times
 	if err := t.check(ids); err != nil {
 		return nil, err

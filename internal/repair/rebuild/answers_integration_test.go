@@ -97,7 +97,7 @@ func TestRetryingBuyersHearBusyUntilTheTruth(t *testing.T) {
 			retry()
 		}
 		// Neither new times nor a resume by a tool that knows nothing of rebuilds opens the bucket early.
-		_, err := s.sales.SetTimes(s.ctx, []reservation.VersionID{b[0].VersionID()}, sales.Times{}, "bob", "the same times")
+		_, err := s.sales.SetTimes(s.ctx, []reservation.VersionID{b[0].VersionID()}, sales.RescheduleRequest{Actor: "bob", Reason: "the same times"})
 		s.must(err)
 		s.must(s.redis.HSet(s.ctx, reservation.DefaultKeyspace.Meta(b[0]), "state", "ACTIVE").Err())
 		s.work(daemon.JobSales)

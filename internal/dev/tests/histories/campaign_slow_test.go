@@ -358,7 +358,7 @@ func (c *campaign) endActivity(s step) {
 	var versions []reservation.VersionID
 	eachArticle(func(c *campaign, a *article, _ step) { versions = append(versions, c.current(a)) })(c, s)
 	c.command(s, func(ctx context.Context, m *sales.Manager) error {
-		_, err := m.SetTimes(ctx, versions, sales.Times{Ends: &sales.Instant{At: time.Now().Truncate(time.Millisecond)}}, operatorName, reason)
+		_, err := m.SetTimes(ctx, versions, sales.RescheduleRequest{Times: sales.Times{Ends: &sales.Instant{At: time.Now().Truncate(time.Millisecond)}}, Actor: operatorName, Reason: reason})
 		return err
 	})
 }

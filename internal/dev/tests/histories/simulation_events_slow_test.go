@@ -307,7 +307,7 @@ func moveEnd(d *simulation, s step) string {
 	if !d.has("maker", "tool") {
 		return d.errand(s, func() string {
 			return d.inDaemon(operatorName, s, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
-				_, err := manager(cli).SetTimes(ctx, []reservation.VersionID{d.onSale[0].VersionID()}, sales.Times{Ends: &sales.Instant{At: ends}}, operatorName, reason)
+				_, err := manager(cli).SetTimes(ctx, []reservation.VersionID{d.onSale[0].VersionID()}, sales.RescheduleRequest{Times: sales.Times{Ends: &sales.Instant{At: ends}}, Actor: operatorName, Reason: reason})
 				return "done", err
 			})
 		})

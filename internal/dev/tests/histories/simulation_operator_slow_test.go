@@ -343,7 +343,7 @@ func (d *simulation) run(words []string) string {
 		})
 	case command == "sale reschedule":
 		return d.inDaemon(operatorName, words, func(ctx context.Context, cli *daemon.Daemon) (any, error) {
-			_, err := manager(cli).SetTimes(ctx, []reservation.VersionID{d.scopes(target)[0].VersionID()}, sales.Times{}, operatorName, reason)
+			_, err := manager(cli).SetTimes(ctx, []reservation.VersionID{d.scopes(target)[0].VersionID()}, sales.RescheduleRequest{Actor: operatorName, Reason: reason})
 			return "done", err
 		})
 	case command == "sale supply" && flag("add") == "N":
