@@ -26,7 +26,8 @@ and a scope is a bucket's id.`,
 		newScopeCreate(a), newScopeReplace(a), newScopeImport(a), newScopeList(a), newScopeShow(a),
 		newScopePause(a), newScopeResume(a), newScopeClose(a), newScopeReschedule(a), newScopeRoll(a),
 		newScopeSupply(a), newScopeHold(a), newScopeUnhold(a), newScopePlaceOrders(a))
-	cmd.Aliases, cmd.Example = []string{"scope"}, "  reconciler sale list --activity 10001"
+	cmd.Aliases = []string{"scope"}
+	cmd.Example = "  reconciler sale list --activity 10001"
 	return cmd
 }
 

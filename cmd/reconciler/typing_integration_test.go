@@ -16,7 +16,8 @@ import (
 func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 1)
-	const create, soon = "sale create $SKU --total 10 ", " --starts now --ends +1h"
+	const create = "sale create $SKU --total 10 "
+	const soon = " --starts now --ends +1h"
 	const past = " --starts 2020-11-11T00:00:00Z --ends 2020-11-11T02:00:00Z"
 	for _, c := range [][2]string{
 		{create + "--version 2" + past, "is on sale and would stop at once"},
@@ -65,7 +66,8 @@ func TestTypingErrorsLeaveTheSaleRunning(t *testing.T) {
 func TestAScriptIsWarnedOfSlipsAndGoesOn(t *testing.T) {
 	t.Parallel()
 	s := newOwnShop(t, 1)
-	const create, soon = "sale create $SKU --total 10 ", " --starts now --ends +1h"
+	const create = "sale create $SKU --total 10 "
+	const soon = " --starts now --ends +1h"
 	lastYear := time.Now().AddDate(-1, 0, 3).Format(time.RFC3339)
 	for _, c := range [][2]string{
 		{"sale list --sku other $SKU", `--sku is given twice, and only the last one counts: "other" is left out`},

@@ -155,7 +155,8 @@ var acrossVersions = regexp.MustCompile(`(?m)^SKU (\S+) over all its versions: (
 // checkScopeTables expects the figures of a rolled SKU in a line below the table, which has only its current version.
 func (c *checker) checkScopeTables() {
 	const sku, version, bucket = 1, 2, 3 // columns
-	listed, out := parseTable(c.run("sale", "list")), c.run("sale", "show")
+	listed := parseTable(c.run("sale", "list"))
+	out := c.run("sale", "show")
 	shown, sums, rolled := parseTable(out), map[string]figures{}, map[string]figures{}
 	for _, row := range shown.rows {
 		sums[row[sku]] = sums[row[sku]].plus(shown.figures(row))
