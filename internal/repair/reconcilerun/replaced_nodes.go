@@ -96,12 +96,16 @@ const (
 
 // identify returns the identities of the nodes that answer. Without its further attempts, the run that follows a failover
 // would take the new master for the old one, and leave its lost reservations to the next run.
-func (r *Runner) identify(ctx context.Context, nodes redisstore.NodeIdentities) (now redisstore.NodeIdentities) {
+func (r *Runner) identify(ctx context.Context, nodes redisstore.NodeIdentities) redisstore.NodeIdentities {
+	now := redisstore.NodeIdentities{}
+
 	for attempt := range AttemptsAfterFailover {
 		schedule.Sleep(ctx, time.Duration(attempt)*PauseAfterFailover)
 
-		var err error
-		if now, err = r.Redis.IdentifyNodes(ctx, nodes); err == nil {
+		answered, err := r.Redis.IdentifyNodes(ctx, nodes)
+		maps.Copy(now, answered)
+
+		if err == nil {
 			break
 		}
 	}
