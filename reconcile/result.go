@@ -16,13 +16,8 @@ func (r *run) result() *Report {
 		}
 		r.addUnplaced(reading)
 		r.report.closed[jsonScope(s)], r.report.exact[jsonScope(s)] = reading.Closed(), reading.Counted && reading.Lo == reading.Hi
-		switch {
-		case reading.Asked && isDrainedAndLost(reading):
-			r.report.NotCheckedInRedis = append(r.report.NotCheckedInRedis, jsonScope(s))
-		case reading.Asked && reading.Abandoned:
-			r.report.Accepted = append(r.report.Accepted, abandoned(s))
-		case reading.Asked:
-			r.report.Scopes = append(r.report.Scopes, rowOf(reading, r.moved[s]))
+		if reading.Asked {
+			r.list(s, reading)
 		}
 	}
 	r.report.sortNotChecked()
@@ -46,6 +41,18 @@ func (r *run) result() *Report {
 	}
 	r.report.finish(time.Now())
 	return r.report
+}
+
+// list puts a scope into the one part of the report that says how it was checked.
+func (r *run) list(s reservation.Scope, reading *scopeReading) {
+	switch {
+	case isDrainedAndLost(reading):
+		r.report.NotCheckedInRedis = append(r.report.NotCheckedInRedis, jsonScope(s))
+	case reading.Abandoned:
+		r.report.Accepted = append(r.report.Accepted, abandoned(s))
+	default:
+		r.report.Scopes = append(r.report.Scopes, rowOf(reading, r.moved[s]))
+	}
 }
 
 func (r *run) stoppedResult() *Report {

@@ -32,11 +32,7 @@ func newAdopt(a *app) *cobra.Command {
 	return cmd
 }
 
-func newAdoptPlan(a *app) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "plan DIR",
-		Short: "Check the shop and generate the installation files",
-		Long: `Runs ` + "`reconciler check`" + `, with the same permissions, and writes these files to DIR:
+const adoptPlanHelp = `Runs ` + "`reconciler check`" + `, with the same permissions, and writes these files to DIR:
 
   config.yaml  the daemon's settings, with the topic, group and format of the gateway's messages
   orders.sql   the SELECT through which the daemon reads your orders
@@ -86,7 +82,13 @@ To add the optional parts to an installed reconciler, name a new DIR, and pass t
 settings with --config.
 
 Exit status: 0 files written, regardless of findings; 1 nothing written; 3 something could
-not be found.`,
+not be found.`
+
+func newAdoptPlan(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "plan DIR",
+		Short:   "Check the shop and generate the installation files",
+		Long:    adoptPlanHelp,
 		Example: "  reconciler adopt plan adoption --redis redis-1:6379 --postgres postgres://reader@db/shop --rocketmq mq-1:9876 --cancelled status=40",
 		Args:    args("DIR"),
 	}

@@ -33,9 +33,9 @@ func TestNoHeadingOfTheHelpIsEmpty(t *testing.T) {
 
 func TestNoHelpListsTheValuesOfABooleanFlag(t *testing.T) {
 	for _, cmd := range ours(newRoot(&app{})) {
-		line := append(strings.Fields(cmd.CommandPath())[1:], "--help")
+		line := strings.Fields(cmd.CommandPath() + " --help")
 
-		if _, help, _ := run(t, line...); !strings.Contains(help, "--help  ") || strings.Contains(help, "[=") {
+		if _, help, _ := run(t, line[1:]...); !strings.Contains(help, "--help  ") || strings.Contains(help, "[=") {
 			t.Error(help)
 		}
 	}

@@ -37,12 +37,12 @@ func TestTheLastCommitOfAMemberThatHasLeftHidesNothing(t *testing.T) {
 	began := time.Now()
 	h.follow(&worker.Group{Online: 1, Passed: 100}, began)
 
-	for _, second := range []time.Duration{30, 35, 50} {
+	for _, since := range []time.Duration{30 * time.Second, 35 * time.Second, 50 * time.Second} {
 		g := worker.Group{Lag: 5, Passed: 200}
-		h.follow(&g, began.Add(second*time.Second))
+		h.follow(&g, began.Add(since))
 
-		if !g.Empty() || g.Still != (second-30)*time.Second || g.Unlisted != second*time.Second {
-			t.Errorf("second %d: %+v", second, g)
+		if !g.Empty() || g.Still != since-30*time.Second || g.Unlisted != since {
+			t.Errorf("after %s: %+v", since, g)
 		}
 	}
 }

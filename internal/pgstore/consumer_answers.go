@@ -53,12 +53,14 @@ func (s *Store) ReasonsBeforeOrders(ctx context.Context, activityID string, sinc
 
 	counts, err := collect(ctx, s, "compare the rejections with the orders", pgx.RowToStructByPos[count], `
 		WITH ordered AS (
-			SELECT * FROM (SELECT activity_id, sku_id, claimed_at, NULL::text AS reason, true AS is_order FROM seckill.reservation_claim
-			               WHERE outcome = 'ORDER' AND claimed_at > $2 ORDER BY claimed_at DESC LIMIT $3) AS c WHERE `+mayBeOfActivity+`),
+			SELECT sku_id, claimed_at, NULL::text AS reason, true AS is_order
+			FROM (SELECT activity_id, sku_id, claimed_at FROM seckill.reservation_claim
+			      WHERE outcome = 'ORDER' AND claimed_at > $2 ORDER BY claimed_at DESC LIMIT $3) AS c WHERE `+mayBeOfActivity+`),
 		rejected AS (
-			SELECT * FROM (SELECT activity_id, sku_id, claimed_at, coalesce(`+shownReason+`, ''), false FROM seckill.reservation_claim
-			               WHERE `+rejectedByShop+` AND claimed_at > $2 AND claimed_at < (SELECT max(claimed_at) FROM ordered)
-			               ORDER BY claimed_at DESC LIMIT $3) AS c WHERE `+mayBeOfActivity+`),
+			SELECT sku_id, claimed_at, coalesce(`+shownReason+`, ''), false
+			FROM (SELECT activity_id, sku_id, claimed_at, reason FROM seckill.reservation_claim
+			      WHERE `+rejectedByShop+` AND claimed_at > $2 AND claimed_at < (SELECT max(claimed_at) FROM ordered)
+			      ORDER BY claimed_at DESC LIMIT $3) AS c WHERE `+mayBeOfActivity+`),
 		answers AS (
 			SELECT is_order, claimed_at, lag(reason) OVER (PARTITION BY sku_id ORDER BY claimed_at) AS before
 			FROM (TABLE ordered UNION ALL TABLE rejected) AS c)

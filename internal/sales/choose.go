@@ -283,18 +283,26 @@ func (c Chosen) forTimes(r RescheduleRequest, preview time.Time) (Chosen, error)
 		switch {
 		case b.State == reservation.ScopeClosed:
 			return LeftOut{Why: texts.Say("left_out.closed")}
-		case skipEnded && b.EndedAndDrained():
-			return LeftOut{Why: texts.Say("left_out.ended")}
-		case lost[b.Scope.VersionID()] && b.EndedAndDrained():
-			return LeftOut{Why: texts.Say("left_out.drained", "command", texts.RebuildCommand(b.Scope.ActivityID))}
 		case lost[b.Scope.VersionID()]: // its other buckets must not get other times
-			return LeftOut{Why: texts.Say("left_out.lost")}
+			return LeftOut{Why: whyLostKeepsTimes(b, skipEnded)}
 		case skipEnded && ended(b):
 			return LeftOut{Why: texts.Say("left_out.ended")}
 		default:
 			return LeftOut{}
 		}
 	})
+}
+
+// whyLostKeepsTimes explains a bucket of a lost sale. A drained one needs a rebuild only if it was meant to move.
+func whyLostKeepsTimes(b stores.LiveBucket, skipEnded bool) texts.Text {
+	switch {
+	case !b.EndedAndDrained():
+		return texts.Say("left_out.lost")
+	case skipEnded:
+		return texts.Say("left_out.ended")
+	default:
+		return texts.Say("left_out.drained", "command", texts.RebuildCommand(b.Scope.ActivityID))
+	}
 }
 
 // leaveOut drops the buckets for which why gives a reason, and notes each reason once for each sale.

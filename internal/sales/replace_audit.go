@@ -46,7 +46,7 @@ func (m *Manager) unauditedChanges(ctx context.Context, plan replacement) ([]tex
 	}
 
 	last, err := m.postgres.AuditTrail(ctx, pgstore.AuditFilter{ActivityID: plan.activityID, Action: actionReplaced, Limit: 1})
-	audited := len(last) > 0 && slices.ContainsFunc(plan.Offers, func(o Offer) bool { return o.VersionID.String() == last[0].Subject })
+	audited := len(last) > 0 && slices.ContainsFunc(plan.Offers, func(o Offer) bool { return o.String() == last[0].Subject })
 	if err != nil || audited {
 		return nil, err
 	}

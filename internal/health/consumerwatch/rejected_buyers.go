@@ -246,7 +246,7 @@ func (d *Detector) readRejections(ctx context.Context, search *claimSearch) ([]r
 
 	err := d.readMembers(ctx, search.refs, func(m reservation.Member) {
 		if m.Reservation.UserID != "" {
-			found = append(found, rejection{Ref: reservation.Ref{Scope: m.Scope, ID: m.ID}, userID: m.Reservation.UserID, age: search.claims[m.ID].Age})
+			found = append(found, rejection{Scope: m.Scope, ID: m.ID, userID: m.Reservation.UserID, age: search.claims[m.ID].Age})
 		}
 	})
 

@@ -16,7 +16,6 @@ import (
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/health/status"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/worker"
 )
 
 // stoppedConsumer is a day on which the consumer is down from stopAt to backAt. Times count from the daemon's start.
@@ -49,7 +48,7 @@ func (d *stoppedConsumer) servedAt(arrival time.Duration) time.Duration {
 
 func (d *stoppedConsumer) read(context.Context) reading {
 	now := time.Since(d.began)
-	g := status.GroupReading{Group: worker.Group{Name: "g", Online: 1, ReadAt: time.Now()}, NeededSince: d.began}
+	g := status.GroupReading{Name: "g", Online: 1, ReadAt: time.Now(), NeededSince: d.began}
 	if now < d.stopAt || now >= d.backAt {
 		return reading{StatusSummary: status.Summary{AtStake: true, Groups: []status.GroupReading{g}}}
 	}

@@ -29,7 +29,7 @@ func TestTheSummaryCountsWhatTheLastReconciliationDidNotCheck(t *testing.T) {
 	} {
 		report := &reconcile.Report{RunID: fmt.Sprint("lost-", c.lost), Verdict: reconcile.VerdictConsistent, FinishedAt: time.Now()}
 		for bucket := range int64(c.lost) {
-			report.NotCheckedInRedis = append(report.NotCheckedInRedis, reconcile.Scope{ActivityID: "noon", SKUID: fmt.Sprint(bucket), Version: 1})
+			report.NotCheckedInRedis = append(report.NotCheckedInRedis, reconcile.Scope{ActivityID: "noon", SKUID: fmt.Sprint("sku-", bucket), Version: 1})
 		}
 
 		run := pgstore.NewRun{ID: report.RunID, Mode: reconcile.ModeQuick, StartedBy: "test", StartedAt: report.FinishedAt}

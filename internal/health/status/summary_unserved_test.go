@@ -19,7 +19,7 @@ func TestTheStatusIsGreenOnlyWhileBuyersAreServed(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		cause   string
-		seconds time.Duration
+		seconds int
 		group   worker.Group
 		says    string // empty: green
 	}{
@@ -39,7 +39,7 @@ func TestTheStatusIsGreenOnlyWhileBuyersAreServed(t *testing.T) {
 		"a lost message":                {worker.WaitLost, 59, idle, ""},
 	} {
 		f := healthy()
-		f.addWait(c.cause, "", c.seconds*time.Second, c.group)
+		f.addWait(c.cause, "", time.Duration(c.seconds)*time.Second, c.group)
 
 		h := f.summary()
 		if green := c.says == ""; (h.Level == Good) != green || (len(h.Troubles()) == 0) != green || !strings.Contains(h.Selling.Detail.EN, c.says) {

@@ -26,8 +26,8 @@ import (
 
 func (s *shop) moveEnd(b reservation.Scope, by time.Duration) error {
 	_, err := s.sales.Reschedule(s.ctx, sales.RescheduleRequest{
-		Choice: sales.Choice{ActivityID: b.ActivityID, SKUs: []string{b.SKUID}, Version: &b.Version},
-		Actor:  "alice", Reason: "the slot", Times: sales.Times{Ends: &sales.Instant{At: time.Now().Add(by), Relative: true}},
+		ActivityID: b.ActivityID, SKUs: []string{b.SKUID}, Version: &b.Version,
+		Actor: "alice", Reason: "the slot", Times: sales.Times{Ends: &sales.Instant{At: time.Now().Add(by), Relative: true}},
 	})
 
 	return err
