@@ -25,7 +25,7 @@ type Walk struct {
 	Settler   Settler
 	Sender    Sender
 	// SalesAreOver reports whether every sale has ended. nil: they have.
-	SalesAreOver func(ctx context.Context) bool
+	SalesAreOver func() bool
 	// NewestAnswered tells when the newest answered reservation of each recently active bucket was made, in Redis's time.
 	NewestAnswered func(ctx context.Context) (map[reservation.Scope]int64, error)
 
@@ -61,7 +61,7 @@ func (w *Walk) Pass(ctx context.Context) (Seen, *worker.Tally) {
 		r = w.walk(ctx, scopes, tally)
 	}
 
-	w.groups.refresh(ctx, w.Consumers, w.readingKept(ctx))
+	w.groups.refresh(ctx, w.Consumers, w.readingKept())
 
 	if w.Tasks != nil && !worker.Finish(ctx, w.Tasks, r.missing) {
 		tally.Failed(r.missing.Err())
@@ -72,8 +72,8 @@ func (w *Walk) Pass(ctx context.Context) (Seen, *worker.Tally) {
 
 // readingKept is how long a reading of the groups serves. While a sale needs them, each walk reads them, so that an
 // incident starts when a group empties, and not when its first buyer has waited.
-func (w *Walk) readingKept(ctx context.Context) time.Duration {
-	if w.SalesAreOver == nil || w.SalesAreOver(ctx) {
+func (w *Walk) readingKept() time.Duration {
+	if w.SalesAreOver == nil || w.SalesAreOver() {
 		return idleReading
 	}
 

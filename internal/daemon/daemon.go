@@ -190,7 +190,7 @@ func (d *Daemon) wireWorkers() {
 	d.walk = &earlyrecovery.Walk{
 		Worker:    worker(config.Pass{Batch: d.cfg.Fencer.Batch, PassItems: math.MaxInt, PassLimit: earlyRecoveryLimit}),
 		Undecided: registry.Undecided, Paused: d.paused, Settler: d.compensator, Sender: d.dispatch,
-		Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics}, Consumers: d.Evidence, SalesAreOver: d.salesAreOver,
+		Messages: stores.MeteredMessages{Evidence: d.Evidence, Metrics: d.metrics}, Consumers: d.Evidence, SalesAreOver: registry.AllEnded,
 		NewestAnswered: func(ctx context.Context) (map[reservation.Scope]int64, error) {
 			return stores.NewestAnswered(ctx, d.Postgres, d.Redis, func(string) bool { return true })
 		},

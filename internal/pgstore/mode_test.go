@@ -179,7 +179,7 @@ var free = []string{
 
 	// What the daemon has seen, for the status summary.
 	"AddRedisNodes", "NoteRedisNodesReconciled", "NoteLostOrdersKnown", "RedisNodes",
-	"IncidentsSince", "RecordIncident", "NoteBlockedReselling", "NoteWaits", "NoteGroups", "ActivitiesAnswered", "RejectionReasons", "ReasonsBeforeOrders", "ObservedWaits", "Observations", "LastObservations",
+	"IncidentsSince", "RecordIncident", "NoteBlockedReselling", "NoteWaits", "NoteGroups", "ActivitiesAnswered", "HasRejectionOrTask", "RejectionReasons", "ReasonsBeforeOrders", "ObservedWaits", "Observations", "LastObservations",
 	"CountOrders", "LongUnitWaits", "NoteDisks", "NoteEvictions", "NoteGateways", "NoteStockImpact", "Pauses",
 
 	// Queues of RocketMQ.

@@ -36,6 +36,15 @@ func (s *Store) NewestRejections(ctx context.Context, period time.Duration) ([]R
 		WHERE place <= CASE WHEN sku_id IS NULL THEN $3 ELSE 1 END ORDER BY claimed_at DESC`, period, maxClaimsScanned/10, unnamedSample)
 }
 
+// HasRejectionOrTask reports whether the shop has rejected a buyer within the period, or a task of the kind is unresolved.
+func (s *Store) HasRejectionOrTask(ctx context.Context, period time.Duration, kind string) (found bool, _ error) {
+	err := s.pool.QueryRow(ctx, `
+		SELECT (SELECT max(claimed_at) FROM seckill.reservation_claim WHERE `+rejectedByShop+` AND claimed_at > statement_timestamp() - $1::interval) IS NOT NULL
+		    OR EXISTS (SELECT FROM seckill.manual_task WHERE kind = $2 AND state IN ('open', 'approved'))`, period, kind).Scan(&found)
+
+	return found, failed("look for recent rejections", err)
+}
+
 const claimLocation = `reservation_id, activity_id, sku_id, activity_version, bucket_id, claimed_at`
 
 // LastOrder searches back to since for an activity's newest order. If it finds none, at is how far back it has got.

@@ -142,6 +142,14 @@ func (s *Scopes) Registered(ctx context.Context) ([]pgstore.RegisteredScope, err
 	return v.registered, nil
 }
 
+// AllEnded reports whether every sale of the last survey has ended. It reads nothing, and is false before the first survey.
+func (s *Scopes) AllEnded() bool {
+	last := s.last.Load()
+	now := time.Now()
+
+	return last != nil && !slices.ContainsFunc(last.registered, func(r pgstore.RegisteredScope) bool { return !r.EndedBy(now) })
+}
+
 // Work hardly ever appears in a sale that ended this long ago and has nothing undecided: it takes a failover or a repair.
 const settledAfter = time.Hour
 

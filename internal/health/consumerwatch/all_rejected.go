@@ -50,13 +50,18 @@ type verdict struct {
 // one SKU. The task is resolved once each affected SKU has had an order or has ended. That the rejections stop is no
 // evidence: the buyers may have given up.
 func (d *Detector) ReviewAllRejected(ctx context.Context) error {
+	// This runs every few seconds, so a quiet shop pays for one statement only.
+	if found, err := d.Postgres.HasRejectionOrTask(ctx, stillRejecting, taskkind.TaskAllRejected); !found {
+		return err
+	}
+
 	evaluation, err := d.Postgres.Tasks.Evaluate(ctx, taskkind.RejectionWatch)
 	if err != nil {
 		return err
 	}
 
 	newest, err := d.Postgres.NewestRejections(ctx, stillRejecting)
-	if err != nil || len(newest)+len(evaluation.Open()) == 0 {
+	if err != nil {
 		return err
 	}
 
