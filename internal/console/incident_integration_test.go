@@ -223,7 +223,7 @@ func TestTheSearchNamesAPausedEarlyRecovery(t *testing.T) {
 	s.exec(`INSERT INTO seckill.job (name) VALUES ('first-look') ON CONFLICT DO NOTHING`)
 
 	v := s.browser(changeToken)
-	reads(t, v.search(id), "first-look", "!is paused")
+	reads(t, v.search(id), "within a second", "!is paused")
 
 	v.submit("/jobs", "/jobs/first-look", url.Values{"action": {"pause"}, "reason": {"a test"}})
 	reads(t, v.search(id), "in 60 minutes", "job first-look is paused")

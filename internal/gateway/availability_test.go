@@ -30,7 +30,7 @@ var invalidPages = map[string]string{
 	pageOf(`"1,2"`):     "sku_ids: want an array",
 	pageOf(`[]`):        "sku_ids: has 0 ids",
 	pageOf(`[1,[2]]`):   "sku_ids: id 2: want a string or an integer",
-	pageOf(`["a}"]`):    "sku_ids: id 1: identifiers are",
+	pageOf(`["a}"]`):    "sku_ids: id 1: activity and SKU ids are",
 
 	pageOf(`[1],"sku_ids":[2]`):                    "sku_ids: is given twice",
 	pageOf("[" + strings.Repeat("1,", 100) + "1]"): "has 101 ids: want 1 to 100",

@@ -271,7 +271,7 @@ func warnOfOpenVersion(activity string, version, newest int64, open map[string]i
 	}
 
 	if len(missing) > 0 {
-		warnings = append(warnings, texts.Say("warning.left_behind", "activity", activity, "skus", texts.SomeOf(missing), "old", version, "next", newest))
+		warnings = append(warnings, texts.Say("warning.left_behind", "n", len(missing), "activity", activity, "skus", texts.SomeOf(missing), "old", version, "next", newest))
 	}
 	if len(doubled) > 0 {
 		warnings = append(warnings, texts.Say("warning.still_open", "activity", activity, "skus", texts.SomeOf(doubled), "old", version, "next", newest))

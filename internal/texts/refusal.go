@@ -1,6 +1,7 @@
 package texts
 
 import (
+	"errors"
 	"slices"
 	"strings"
 )
@@ -10,6 +11,18 @@ import (
 type Explainer interface {
 	Explanation() Text
 }
+
+// wrapsOne and wrapsSeveral are the two ways in which package errors lets an error contain others.
+type (
+	wrapsOne     interface{ Unwrap() error }
+	wrapsSeveral interface{ Unwrap() []error }
+)
+
+var (
+	_ Explainer    = (*refusedError)(nil)
+	_ wrapsOne     = (*refusedError)(nil)
+	_ wrapsSeveral = errors.Join(errors.ErrUnsupported).(wrapsSeveral) //nolint:errcheck // Its type is private, so this is checked at startup.
+)
 
 // Refuse returns an [Explainer] that is also the error kind, unless that is nil.
 func Refuse(kind error, why ...Text) error { return &refusedError{kind, Sentences(why...)} }
@@ -44,9 +57,9 @@ func explanations(err error) (all []Text) {
 	switch err := err.(type) { //nolint:errorlint // it walks the tree itself, to find every one
 	case Explainer:
 		return []Text{err.Explanation()}
-	case interface{ Unwrap() error }:
+	case wrapsOne:
 		return explanations(err.Unwrap())
-	case interface{ Unwrap() []error }:
+	case wrapsSeveral:
 		for _, part := range err.Unwrap() {
 			all = append(all, explanations(part)...)
 		}

@@ -146,7 +146,7 @@ func TestChangingAVersionThatIsNotOnSaleWarns(t *testing.T) {
 	check := func(answer string, err error) {
 		t.Helper()
 
-		if err != nil || !strings.Contains(answer, "the current version is 2, not 1") {
+		if err != nil || !strings.Contains(answer, "current version is 2, not 1") {
 			t.Errorf("no warning in %.600s: %v", answer, err)
 		}
 	}
