@@ -92,10 +92,11 @@ var pooledCommands = []struct {
 	{line: "sale pause $ACTIVITY --reason test"},
 	{line: "sale resume $ACTIVITY"},
 	{line: "sale create --activity next --sku phone --version 1 --total 20 --buckets 1 --starts now --ends +1h"},
-	{line: "sale replace --activity next --sku phone --version 1 --total 20 --buckets 1 --starts now --ends +1h", dedicated: true},
 	{line: "sale supply --activity next --sku phone --version 1 --withdraw 1 --reason test", dedicated: true},
 	{line: "sale reschedule --activity next --longer-by 1m --yes --reason test", dedicated: true},
 	{line: "sale roll --activity next --prepare --reason test", dedicated: true},
+	{line: "sale create --activity later --sku phone --version 1 --total 20 --buckets 1 --starts +1h --ends +2h"},
+	{line: "sale replace --activity later --sku phone --version 1 --total 30 --buckets 1 --starts +1h --ends +2h", dedicated: true},
 	{line: "sale close $ACTIVITY --yes --reason test"},
 	{line: "purge --yes --reason test"},
 }

@@ -181,15 +181,30 @@ func (v *survey) unsettled() (scopes []reservation.Scope) {
 }
 
 // UnsettledActivities lists the activities in which passes look for work.
-func (s *Scopes) UnsettledActivities(ctx context.Context) (ids []string, _ error) {
+func (s *Scopes) UnsettledActivities(ctx context.Context) ([]string, error) {
 	v, err := s.survey(ctx)
 	if err != nil {
 		return nil, err
 	}
+
+	return v.unsettledActivities(), nil
+}
+
+// SurveyedActivities is [Scopes.UnsettledActivities] as of the last survey. It asks PostgreSQL only if it has none.
+func (s *Scopes) SurveyedActivities(ctx context.Context) ([]string, error) {
+	if last := s.last.Load(); last != nil && len(last.registered) > 0 {
+		return last.unsettledActivities(), nil
+	}
+
+	return s.UnsettledActivities(ctx)
+}
+
+func (v *survey) unsettledActivities() (ids []string) {
 	for _, scope := range v.unsettled() {
 		ids = append(ids, scope.ActivityID)
 	}
-	return slices.Compact(ids), nil
+
+	return slices.Compact(ids)
 }
 
 // patrolSize is how many idle scopes one patrol checks.

@@ -16,7 +16,7 @@ var rejectionTask = reservation.Task{Kind: reservation.TaskRejectionStorm, Cause
 // reviewRejections opens rejection_storm for each activity whose consumer rejects most buyers in Redis, without a claim.
 // The task stays open until the activity has at most max_release.min such rejections in the window.
 func (d *Detector) reviewRejections(ctx context.Context, evaluation *pgstore.Evaluation) error {
-	active, err := d.Scopes.UnsettledActivities(ctx)
+	active, err := d.Scopes.SurveyedActivities(ctx) // The walk has just read the registry.
 	if err != nil {
 		return err
 	}
