@@ -49,9 +49,9 @@ warning.many_buckets:
   en: '{buckets} buckets: each is read in every pass; few sales need more than 32'
   zh: '{buckets} 个库存桶在每一轮处理中都要逐个读取，很少有秒杀需要超过 32 个。'
 warning.left_behind:
-  en: 'activity {activity}: SKUs {skus} are open in version {old} and missing from {next}, where gateways look from now on. Add them to the list if they are meant to sell. Instead of a creation, `reconciler sale roll --activity {activity}` takes all SKUs to one version'
+  en: 'activity {activity}: {n} SKUs ({skus}) are open in version {old} and missing from {next}, where gateways look from now on. Add them to the list if they are meant to sell. Instead of a creation, `reconciler sale roll --activity {activity}` takes all SKUs to one version'
   one: 'activity {activity}: SKU {skus} is open in version {old} and missing from {next}, where gateways look from now on. Add it to the list if it is meant to sell. Instead of a creation, `reconciler sale roll --activity {activity}` takes all SKUs to one version'
-  zh: '活动 {activity} 的 SKU {skus} 在版本 {old} 中尚未结束，却不在版本 {next} 中，而网关今后只查找该版本。如需售卖，请将其加入清单。也可以不新建，改用 `reconciler sale roll --activity {activity}` 把所有 SKU 切换到同一版本。'
+  zh: '活动 {activity} 的 {n} 个 SKU（{skus}）在版本 {old} 中尚未结束，却不在版本 {next} 中，而网关今后只查找该版本。如需售卖，请将其加入清单。也可以不新建，改用 `reconciler sale roll --activity {activity}` 把所有 SKU 切换到同一版本。'
 warning.still_open:
   en: 'activity {activity}: version {old} of SKU {skus} is still open alongside {next}, whose units are not taken from it. Close the old version: `reconciler sale close --activity {activity} --version {old} --yes`. To move what is left, use `reconciler sale roll --activity {activity}` instead of a creation'
   zh: '活动 {activity} 的 SKU {skus} 在版本 {old} 中尚未结束，版本 {next} 的库存不会从中扣除。请关闭旧版本：`reconciler sale close --activity {activity} --version {old} --yes`。如需转移剩余库存，请不要新建，改用 `reconciler sale roll --activity {activity}`。'
