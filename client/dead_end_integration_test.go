@@ -64,6 +64,32 @@ func TestAnswersOfASaleThatRedisLacks(t *testing.T) {
 	}
 }
 
+// NOT_ON_SALE would tell such a buyer that the click has bought nothing.
+func TestAWinnerInALostEndedSaleIsNeverRefused(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		change string
+		want   client.State
+	}{
+		"the order is paid":         {`UPDATE shop.orders SET status = 'PAID'`, client.StateOrderCreated},
+		"the order is cancelled":    {`UPDATE shop.orders SET status = 'CANCELLED'`, client.StateOrderCancelled},
+		"the order is archived":     {`DELETE FROM shop.orders`, unknown},
+		"the orders are unreadable": {`ALTER TABLE seckill.reservation_claim RENAME outcome TO hidden`, unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newSoldShop(t)
+			s.loseSale()
+			s.exec(endAndDrainAll + "; " + c.change)
+
+			s.want(s.newGateway(s.consumer), "winner", c.want, c.want, "a catalog in Redis")
+			s.want(s.gateway(s.rdb, client.Options{Orders: s.consumer}), "winner", c.want, c.want, "a listed catalog")
+		})
+	}
+}
+
 func TestALookupByUserInADrainedSaleIsBusyUnlessTheOrdersSettleIt(t *testing.T) {
 	t.Parallel()
 

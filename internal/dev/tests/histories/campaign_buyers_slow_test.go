@@ -110,16 +110,23 @@ func (c *campaign) retrying(a *article) (buyers int64) {
 	return buyers
 }
 
-// refusalsDue follows from the operator's commands alone.
+// refusalsDue follows from the operator's commands and the injected faults alone. A loss is no reason to refuse a buyer.
+// It only changes the code with which a sale that the operator has ended says so.
 func (c *campaign) refusalsDue(r client.Request) (codes []string) {
 	a := first(c.articles, func(a *article) bool { return a.sku == r.SKUID })
-	commanded := c.disturbance != nil && c.disturbance.verb() != "lose" && slices.Contains(c.chosen(c.disturbance), a)
-	if a.paused || commanded {
+	disturbed := c.disturbance != nil && slices.Contains(c.chosen(c.disturbance), a)
+	lost := disturbed && c.disturbance.verb() == "lose"
+
+	if a.paused || (disturbed && !lost) {
 		codes = append(codes, answercheck.NotActive)
 	}
 	if c.ended(a.activity) {
 		codes = append(codes, answercheck.Ended)
 	}
+	if c.ended(a.activity) && lost { // docs/reference/gateway.md, "Sales that Redis lacks"
+		codes = append(codes, answercheck.NotOnSale)
+	}
+
 	return codes
 }
 
