@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -73,6 +74,9 @@ func (d *Daemon) recoverNodes(ctx context.Context, watch *reconcilerun.FailoverW
 	return nil
 }
 
+// errUnconfirmed asks for another look, because the repair has a pool of its own, which may have led to the old master.
+var errUnconfirmed = errors.New("the lost changes may not all be reapplied")
+
 // reapplyLostChanges leaves what it cannot repair to the reconciliation that follows, which opens a task for it.
 func (d *Daemon) reapplyLostChanges(ctx context.Context, watch *reconcilerun.FailoverWatch, nodes redisstore.NodeIdentities) {
 	q := d.request(ctx, false)
@@ -87,22 +91,19 @@ func (d *Daemon) reapplyLostChanges(ctx context.Context, watch *reconcilerun.Fai
 	runner := reconcilerun.NewRunner(d.Postgres, d.cfg, holder(), d.log)
 	runner.Reconciler = d.Services.Repairer.Reconciler(d.LogChanges(d.Redis), d.allocatorOn(d.Services))
 
-	for attempt := range reconcilerun.AttemptsAfterFailover {
-		schedule.Sleep(ctx, time.Duration(attempt)*reconcilerun.PauseAfterFailover)
-
+	reconcilerun.RetryAfterFailover(ctx, d.Redis, nodes, func() error {
 		lost, err := watch.LostChanges(ctx, nodes)
-		if err != nil {
-			continue
-		}
-		if len(lost) == 0 {
-			return
+		if err != nil || len(lost) == 0 {
+			return err
 		}
 
 		q.Options.Only = func(s reservation.Scope) bool { return lost[s.VersionID()] && d.Redis.OnNodes(ctx, s, nodes) }
 		if out, err := runner.Run(ctx, q); err == nil {
 			d.logReapplied(out.Report)
 		}
-	}
+
+		return errUnconfirmed
+	})
 }
 
 // requestRun starts a job ahead of its schedule, unless it is off or paused.

@@ -1,11 +1,11 @@
 package redisstore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -116,7 +116,7 @@ func (s *Store) IdentifyNodes(ctx context.Context, nodes NodeIdentities) (NodeId
 	s.exec(ctx, pipe)
 
 	now := NodeIdentities{}
-	var first error
+	var failure error
 
 	for i, node := range names {
 		identity, err := replies[i].Text()
@@ -125,13 +125,15 @@ func (s *Store) IdentifyNodes(ctx context.Context, nodes NodeIdentities) (NodeId
 		}
 
 		if err != nil {
-			first = cmp.Or(first, fmt.Errorf("ask Redis whether it has restarted: %w", err))
+			if failure == nil || TimedOut(err) { // a caller must know that another call may take as long
+				failure = fmt.Errorf("ask Redis whether it has restarted: %w", err)
+			}
 			continue
 		}
 		now[node] = identity
 	}
 
-	return now, first
+	return now, failure
 }
 
 // identifyNewNode loads the script only on the scope's own node, because another one may be down.
@@ -145,6 +147,25 @@ func (s *Store) identifyNewNode(ctx context.Context, scope reservation.Scope) (s
 	}
 
 	return nodeIdentity.EvalShaRO(ctx, s.reading, []string{s.keys.Meta(scope)}).Text()
+}
+
+// TimedOut reports whether a server has not answered in time.
+func TimedOut(err error) bool {
+	failure, ok := errors.AsType[net.Error](err)
+	return ok && failure.Timeout()
+}
+
+// AddressesOf returns the last known address of each node's master.
+func (s *Store) AddressesOf(ctx context.Context, nodes NodeIdentities) map[int64]string {
+	bound, cancel := s.bound(ctx)
+	defer cancel()
+
+	addresses := map[int64]string{}
+	for node := range nodes {
+		addresses[node] = s.NodeOf(bound, trialScope(node))
+	}
+
+	return addresses
 }
 
 // OnNodes reports whether one of the nodes may hold the scope. Behind a proxy, any may.

@@ -7,10 +7,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/seckill/reconciler/internal/redisstore"
-	"github.com/seckill/reconciler/internal/schedule"
 	"github.com/seckill/reconciler/reconcile"
 )
 
@@ -88,27 +86,17 @@ func (r *Runner) replacedNodes(ctx context.Context, q Request) redisstore.NodeId
 	return replaced
 }
 
-// Just after a failover, a pool may still lead to the old master. The first failed call makes the pool look for the new one.
-const (
-	AttemptsAfterFailover = 3
-	PauseAfterFailover    = 250 * time.Millisecond
-)
-
 // identify returns the identities of the nodes that answer. Without its further attempts, the run that follows a failover
 // would take the new master for the old one, and leave its lost reservations to the next run.
 func (r *Runner) identify(ctx context.Context, nodes redisstore.NodeIdentities) redisstore.NodeIdentities {
 	now := redisstore.NodeIdentities{}
 
-	for attempt := range AttemptsAfterFailover {
-		schedule.Sleep(ctx, time.Duration(attempt)*PauseAfterFailover)
-
+	RetryAfterFailover(ctx, r.Redis, nodes, func() error {
 		answered, err := r.Redis.IdentifyNodes(ctx, nodes)
 		maps.Copy(now, answered)
 
-		if err == nil {
-			break
-		}
-	}
+		return err
+	})
 
 	return now
 }
