@@ -85,14 +85,20 @@ func (rt route) textOfField(name string, value any) (string, error) {
 		return "", errors.New("want a string or a number")
 	}
 
-	return textOfValue(value)
+	return textOfValue(name, value)
 }
 
-// wholeNumber also matches 100.0, as some languages write a computed number. Beyond 15 digits, that may have been rounded.
-var wholeNumber = regexp.MustCompile(`^(?:(-?\d+)|(-?\d{1,15})\.0+)$`)
+// numericFields hold numbers. Any other field holds text, such as an id.
+var numericFields = []string{"bucket", "buckets", "total", "units", "version"}
 
-// textOfValue returns a value as a form would have it. Its errors do not quote the value, which may be a user id.
-func textOfValue(value any) (string, error) {
+var (
+	integer = regexp.MustCompile(`^-?\d+$`)
+	// computedInteger matches 100.0, as some languages write a computed number. Beyond 15 digits, that may have been rounded.
+	computedInteger = regexp.MustCompile(`^(-?\d{1,15})\.0+$`)
+)
+
+// textOfValue returns a field's value as a form would have it. Its errors do not quote the value, which may be a user id.
+func textOfValue(name string, value any) (string, error) {
 	switch value := value.(type) {
 	case nil:
 		return "", nil
@@ -101,13 +107,26 @@ func textOfValue(value any) (string, error) {
 	case bool:
 		return strconv.FormatBool(value), nil
 	case json.Number:
-		if parts := wholeNumber.FindStringSubmatch(value.String()); parts != nil {
-			return parts[1] + parts[2], nil
-		}
-		return "", errors.New("want a whole number in plain digits, or a string")
+		return textOfNumber(name, value.String())
 	default:
 		return "", errors.New("want a string, a number or a boolean")
 	}
+}
+
+// textOfNumber refuses a number with a dot as text, like the gateway service. A JSON encoder may write 10002.0 for
+// the SKU "10002", "10002.0" or "10002.00".
+func textOfNumber(name, number string) (string, error) {
+	if integer.MatchString(number) {
+		return number, nil
+	}
+	if !slices.Contains(numericFields, name) {
+		return "", errors.New("want a whole number in plain digits, or a string: put an id that has a dot in quotes")
+	}
+	if parts := computedInteger.FindStringSubmatch(number); parts != nil {
+		return parts[1], nil
+	}
+
+	return "", errors.New("want a whole number in plain digits, or a string")
 }
 
 func itemsOf(array []any) ([]skulist.Item, error) {
@@ -146,7 +165,7 @@ func itemOf(element any) (item skulist.Item, err error) {
 		}
 	}
 
-	if item.SKU, err = textOfValue(fields["sku"]); err != nil {
+	if item.SKU, err = textOfValue("sku", fields["sku"]); err != nil {
 		return item, err
 	}
 	if _, isFlag := fields["sku"].(bool); isFlag {
@@ -154,7 +173,7 @@ func itemOf(element any) (item skulist.Item, err error) {
 	}
 
 	if total, given := fields["total"]; given {
-		text, _ := textOfValue(total) // what is no number fails below
+		text, _ := textOfValue("total", total) // what is no number fails below
 		item.HasUnits = true
 		if item.Units, err = config.Int(text); err != nil {
 			return item, fmt.Errorf("total: %w", err)
