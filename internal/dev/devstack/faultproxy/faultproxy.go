@@ -28,7 +28,8 @@ type Faults struct {
 	// DropReplies forwards requests and throws every answer away: the outcome of
 	// what was asked is unknown to the client.
 	DropReplies bool
-	// Delay holds back each chunk on its way down.
+	// Delay holds back each chunk on its way down for this long after its arrival. The chunks of a reply wait at the
+	// same time, so the delay does not limit bandwidth.
 	Delay time.Duration
 	// Jitter holds back each chunk on its way up, for a random time of at most this.
 	Jitter time.Duration
@@ -46,6 +47,7 @@ type Faults struct {
 // Proxy forwards connections to one target.
 type Proxy struct {
 	target atomic.Pointer[string]
+	tap    atomic.Pointer[func(chunk []byte)]
 	ln     net.Listener
 	wg     sync.WaitGroup
 
@@ -96,6 +98,10 @@ func (p *Proxy) Set(f Faults) {
 	close(p.changed)
 	p.changed = make(chan struct{})
 }
+
+// Tap shows each chunk on its way up to see, just before the server gets the chunk. Connections call see concurrently,
+// and see must not keep the chunk. A nil function ends the tap.
+func (p *Proxy) Tap(see func(chunk []byte)) { p.tap.Store(&see) }
 
 // Reset sends a TCP reset on every open connection, to both ends.
 func (p *Proxy) Reset() {
@@ -200,6 +206,9 @@ func (p *Proxy) up(c *pair) {
 		if !alive || !p.pause(f.lost()+f.jitter(), n) {
 			return
 		}
+		if see := p.tap.Load(); see != nil && *see != nil {
+			(*see)(buf[:n])
+		}
 		c.asking.Store(true)
 		if _, werr := c.server.Write(buf[:n]); werr != nil {
 			_ = c.client.Close()
@@ -214,10 +223,10 @@ func (p *Proxy) up(c *pair) {
 
 // down forwards answers, and is where most faults happen.
 func (p *Proxy) down(c *pair) {
-	buf := make([]byte, chunk)
+	line := newDelayLine(c.server)
 	sent, epoch := 0, -1
 	for {
-		n, err := c.server.Read(buf)
+		next := line.next()
 		f, alive := p.waitStall()
 		if !alive {
 			return
@@ -225,11 +234,11 @@ func (p *Proxy) down(c *pair) {
 		if _, now, _, _ := p.current(); now != epoch {
 			sent, epoch = 0, now
 		}
-		out := buf[:n]
+		out := next.data
 		if f.DropReplies {
 			out = nil
 		}
-		if !p.pause(f.slow(len(out))+f.lost(), len(out)) {
+		if !p.delay(line, next.at.Add(f.Delay), len(out)) || !p.pause(f.slow(len(out))+f.lost(), len(out)) {
 			return
 		}
 		cut := f.CutAfter > 0 && sent+len(out) >= f.CutAfter
@@ -246,11 +255,20 @@ func (p *Proxy) down(c *pair) {
 			c.reset()
 			return
 		}
-		if err != nil {
-			halfClose(c.client, err)
+		if next.err != nil {
+			halfClose(c.client, next.err)
 			return
 		}
 	}
+}
+
+// delay holds n bytes back until they are due, while later chunks join the line; false if the proxy ended meanwhile.
+func (p *Proxy) delay(line *delayLine, due time.Time, n int) bool {
+	if n > 0 {
+		line.fillUntil(due)
+	}
+
+	return p.pause(time.Until(due), n)
 }
 
 func (p *Proxy) count(c *pair, answered int) {
@@ -275,12 +293,12 @@ func (p *Proxy) waitStall() (Faults, bool) {
 	}
 }
 
-// slow is how long n bytes take on their way down.
+// slow is how long n bytes take at the limited rate.
 func (f Faults) slow(n int) time.Duration {
 	if f.BytesPerSecond <= 0 {
-		return f.Delay
+		return 0
 	}
-	return f.Delay + time.Duration(n)*time.Second/time.Duration(f.BytesPerSecond)
+	return time.Duration(n)*time.Second/time.Duration(f.BytesPerSecond)
 }
 
 // lost draws the delay of a chunk: Resend if it is lost, else 0.

@@ -3,6 +3,7 @@ package faultproxy_test
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -228,6 +229,76 @@ func TestDelayAndRateTakeTheirTime(t *testing.T) {
 		if took := time.Since(start); took < briefly {
 			t.Errorf("%s: %s, want at least %s", name, took, briefly)
 		}
+	}
+}
+
+// The reply has 400 chunks, which is more than the line holds. Delayed in turn, they would need ten times the patience.
+func TestChunksOfAReplyAreDelayedTogetherAndInOrder(t *testing.T) {
+	const delay = patience / 40
+
+	var line strings.Builder
+	for i := 0; line.Len() < 400*16<<10; i++ {
+		fmt.Fprint(&line, i, " ")
+	}
+
+	p, _ := startProxy(t)
+	conn := dial(t, p)
+	p.Set(faultproxy.Faults{Delay: delay})
+
+	start := time.Now()
+	send(t, conn, line.String())
+
+	if err := conn.(*net.TCPConn).CloseWrite(); err != nil {
+		t.Fatal(err)
+	}
+
+	_ = conn.SetReadDeadline(time.Now().Add(patience))
+
+	got, err := io.ReadAll(conn)
+	if err != nil || string(got) != line.String()+"\n" {
+		t.Fatalf("got %d bytes, %v, want the same %d bytes and then the end of the stream", len(got), err, line.Len()+1)
+	}
+
+	if took := time.Since(start); took < delay {
+		t.Errorf("%s, want at least %s", took, delay)
+	}
+}
+
+func TestAFullDelayLineStopsTheSender(t *testing.T) {
+	p, _ := startProxy(t)
+	conn := dial(t, p)
+	p.Set(faultproxy.Faults{Delay: time.Hour})
+
+	mebibyte := []byte(strings.Repeat("x", 1<<20-1) + "\n")
+	for range 256 { // far more than the line and the kernel's buffers hold
+		_ = conn.SetWriteDeadline(time.Now().Add(briefly))
+
+		_, err := conn.Write(mebibyte)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			return
+		}
+
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	t.Error("the proxy holds 256 MiB of delayed replies")
+}
+
+func TestTapSeesRequestsUntilItEnds(t *testing.T) {
+	p, _ := startProxy(t)
+	conn := dial(t, p)
+
+	var seen atomic.Int64
+	p.Tap(func(chunk []byte) { seen.Add(int64(len(chunk))) })
+	wantEcho(t, conn, "seen")
+
+	p.Tap(nil)
+	wantEcho(t, conn, "not seen")
+
+	if got := seen.Load(); got != int64(len("seen\n")) {
+		t.Errorf("the tap saw %d bytes, want those of the first request", got)
 	}
 }
 
