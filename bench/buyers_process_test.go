@@ -23,7 +23,6 @@ const buyersVariable = "BENCH_BUYERS"
 
 type buyersPlan struct {
 	RedisAddrs []string
-	RedisPID   int
 	Scope      reservation.Scope
 	Rate       int // purchases per second
 	TTL        time.Duration
@@ -33,7 +32,7 @@ type buyersPlan struct {
 type purchase struct {
 	ReservationID, UserID string
 	Answered              time.Time
-	Took, RedisCPU        time.Duration
+	Took                  time.Duration
 }
 
 // A generator is the buyers' process. In this one, they would wait behind the proxies and River.
@@ -53,6 +52,8 @@ func (s *shop) startGenerator(plan buyersPlan, note func(purchase)) *generator {
 	check(gob.NewEncoder(g.input).Encode(plan))
 
 	g.reading.Go(func() {
+		defer failOnPanic(s.t)
+
 		for {
 			var p purchase
 
@@ -112,11 +113,9 @@ func (plan buyersPlan) buy(scripts *lua.Runner, user string) purchase {
 	reserving := scripts.Batch()
 	reply := reserving.Reserve(plan.Scope, request)
 
-	redisBefore := cpuTime(plan.RedisPID)
 	asked := time.Now()
 	check(reserving.Run(ctx))
 	answered := time.Now()
-	redisCPU := cpuTime(plan.RedisPID) - redisBefore
 
 	if code := must(reply.Get()).Code; code != lua.ReserveAccepted {
 		panic("reserve replied " + code.String())
@@ -126,5 +125,5 @@ func (plan buyersPlan) buy(scripts *lua.Runner, user string) purchase {
 	marking.Transition(plan.Scope, lua.TransitionArgs{ReservationID: request.ReservationID, Target: reservation.StatusEnqueued})
 	check(marking.Run(ctx))
 
-	return purchase{ReservationID: request.ReservationID, UserID: user, Answered: answered, Took: answered.Sub(asked), RedisCPU: redisCPU}
+	return purchase{ReservationID: request.ReservationID, UserID: user, Answered: answered, Took: answered.Sub(asked)}
 }

@@ -25,32 +25,48 @@ type crowd struct {
 }
 
 // buyDuring lets the crowd buy from a second before work until its end, and returns the purchases during work.
-func (c *crowd) buyDuring(work func()) trial {
-	redisPID := c.stack.Redis().PID()
-	buyers := c.startGenerator(buyersPlan{
-		RedisAddrs: c.config.Redis.Addrs, RedisPID: redisPID, Scope: c.scope, Rate: c.rate, TTL: c.ttl, UserPrefix: c.newBuyer() + "-",
-	}, c.note)
+func (c *crowd) buyDuring(work func()) (t trial) {
+	var began time.Time
 
+	c.buy(func() {
+		time.Sleep(time.Second)
+
+		redisPID := c.stack.Redis().PID()
+		redisBefore := cpuTime(redisPID)
+		began = time.Now()
+
+		work()
+
+		t.length = time.Since(began)
+		t.redisCPU = cpuTime(redisPID) - redisBefore
+	})
+
+	t.purchases = slices.DeleteFunc(c.purchases, func(p purchase) bool { return p.Answered.Before(began) })
+
+	return t
+}
+
+// buy lets the crowd buy until work ends or fails. Every purchase then has its order.
+func (c *crowd) buy(work func()) {
 	var consuming sync.WaitGroup
 
 	done := make(chan struct{})
 	consuming.Go(func() {
+		defer failOnPanic(c.t)
+
 		for ticks := time.Tick(200 * time.Millisecond); !closed(done); <-ticks {
 			c.consume()
 		}
+
+		c.consume()
 	})
+	defer consuming.Wait()
+	defer close(done)
 
-	time.Sleep(time.Second)
+	buyers := c.startGenerator(buyersPlan{RedisAddrs: c.config.Redis.Addrs, Scope: c.scope, Rate: c.rate, TTL: c.ttl, UserPrefix: c.newBuyer() + "-"}, c.note)
+	defer buyers.stop()
 
-	began := time.Now()
-	whole := stopwatch{redisPID, buyers.cmd.Process.Pid}.time(work)
-
-	buyers.stop()
-	close(done)
-	consuming.Wait()
-	c.consume()
-
-	return trial{purchases: slices.DeleteFunc(c.purchases, func(p purchase) bool { return p.Answered.Before(began) }), whole: whole}
+	work()
 }
 
 func closed(done <-chan struct{}) bool {

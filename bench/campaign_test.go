@@ -1,19 +1,5 @@
 package bench
 
-import (
-	"testing"
-
-	"github.com/seckill/reconciler/internal/dev/devstack/stacktest"
-)
-
-// TestCampaign measures the campaign of the real shop alone, which takes a minute. It publishes nothing.
-func TestCampaign(t *testing.T) {
-	s := &realShop{shop: newShop(t)}
-	s.config.Postgres.URL = stacktest.LoginURL(t, s.stack, s.config.Postgres.URL, "seckill_daemon", "seckill_operator")
-	s.far = s.aMillisecondAway()
-	s.measureCampaign()
-}
-
 // measureCampaign reports on a campaign and rolls it. It comes last, because it turns shop.stock into the shop's own table.
 func (s *realShop) measureCampaign() {
 	const (

@@ -38,6 +38,8 @@ func (s *shop) compare(d *daemon.Daemon, o reconcile.Options) {
 }
 
 func TestQuickReconciliation(t *testing.T) {
+	defer failOnPanic(t)
+
 	const n, runs = 60_000, 3
 	s := newShop(t)
 	scope := s.sale(1, n)
@@ -79,6 +81,8 @@ func (s *shop) bareSnapshots(d *daemon.Daemon, scope reservation.Scope) {
 }
 
 func TestDeepReconciliation(t *testing.T) {
+	defer failOnPanic(t)
+
 	const n = 60_000
 	s := newShop(t)
 	scope := s.sale(1, n)
@@ -122,6 +126,8 @@ func (s *shop) compareByKey(scope reservation.Scope, n int) {
 }
 
 func TestDeepReconciliationMemory(t *testing.T) {
+	defer failOnPanic(t)
+
 	long(t)
 	const n = 1_000_000
 	s := newShop(t)
@@ -154,6 +160,8 @@ func (s *shop) sellInBulk(scope reservation.Scope, n int) {
 	until := time.UnixMilli(must(s.redis.PExpireTime(s.ctx, reservation.DefaultKeyspace.Stock(scope)).Result()).Milliseconds())
 	var inserting sync.WaitGroup
 	inserting.Go(func() {
+		defer failOnPanic(s.t)
+
 		s.withoutTrigger(func() {
 			must(s.db.Exec(s.ctx, `WITH orders AS (
 			INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id)

@@ -86,6 +86,8 @@ func (s *shop) measureTimeline(activity string, orders int) {
 }
 
 func TestAuditPage(t *testing.T) {
+	defer failOnPanic(t)
+
 	s := newShop(t)
 	// In each campaign, the daemon releases units of 200 SKUs every 10 s, and an operator holds them all every 200 s.
 	addCampaigns := func(from, to int) {

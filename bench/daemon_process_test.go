@@ -87,6 +87,8 @@ func peakMiB(pid int) float64 {
 }
 
 func TestInTime(t *testing.T) {
+	defer failOnPanic(t)
+
 	s := newShop(t)
 	unsent, lost := s.sale(1, 100), s.sale(1, 100)
 	// No gateway sends here, which the sanity check of messages would take for a wrong topic.

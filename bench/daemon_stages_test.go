@@ -57,6 +57,8 @@ func (s *shop) releasing() stage {
 }
 
 func TestRelease(t *testing.T) {
+	defer failOnPanic(t)
+
 	own, s := newShop(t), newShop(t) // the others release behind its back, which would halt the daemon
 	st := s.releasing()
 	rates := medians(own.releasing().with(many, own.passes(own.daemon(), daemon.JobCompensator, reservation.ReservationExpiry)),
@@ -90,6 +92,8 @@ func (s *shop) settling() stage {
 }
 
 func TestSettleToAnOrder(t *testing.T) {
+	defer failOnPanic(t)
+
 	s := newShop(t)
 	st := s.settling()
 	rates := medians(st.with(many, s.passes(s.daemon(), daemon.JobFencer, reservation.ReservationExpiry)),
@@ -106,6 +110,8 @@ func TestSettleToAnOrder(t *testing.T) {
 }
 
 func TestResend(t *testing.T) {
+	defer failOnPanic(t)
+
 	s := newShop(t)
 	s.config.RocketMQ.SendRate, s.config.Scanner.SendGrace = 1e6, time.Millisecond
 	st := stage{s, func(scope reservation.Scope, n int) []string {
@@ -128,6 +134,8 @@ func TestResend(t *testing.T) {
 }
 
 func TestCostOfABacklog(t *testing.T) {
+	defer failOnPanic(t)
+
 	long(t)
 	const backlog, drained = 1_000_000, 200_000
 	s := newShop(t)
@@ -144,7 +152,6 @@ func TestCostOfABacklog(t *testing.T) {
 	s.wantStatus(scope, ids, reservation.StatusReleased)
 	record(t, result{
 		work: "Time per release, with 1,000,000 due", unit: "µs", value: 1e6 / large, does: "The first 200,000 are timed.",
-		limit:  "Index depth. A cursor finds each page, and max_release is not recounted per page.",
 		beside: []reference{{name: "with 1,000 due", value: 1e6 / small, want: bound{atMost: 1}, does: "One page, so nothing overlaps."}},
 	})
 }

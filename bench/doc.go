@@ -2,5 +2,8 @@
 // It is a module of its own, so that those do not become dependencies of the product.
 //
 // `make bench` runs it and writes bench/daemon-results.md. Each test records rows of that page, and fails if
-// one breaks its bound. Only the tests that mostly wait run in parallel, after all others.
+// one breaks its bound. A test that fails or panics loses only its own rows. The large shop is measured last, and
+// the tests that mostly wait run while it is seeded.
+//
+// A subset prints its rows and publishes nothing: `make bench TESTFLAGS='-run MediumShop/River'`.
 package bench

@@ -10,10 +10,11 @@ import (
 )
 
 func TestIdle(t *testing.T) {
-	long(t)
-	t.Parallel()
+	defer failOnPanic(t)
+
+	mostlyWaits(t)
 	const work, unit = "Idle CPU with 1,000 buckets on ", "% of a core"
-	const does = "The daemon's process over one minute, including quick reconciliation."
+	const does = "The daemon's process over one minute, including quick reconciliation. The large shop is seeded meanwhile."
 	single, clustered := idleShop(t, false), idleShop(t, true)
 	pids := []int{single.start(), clustered.start()}
 	percent := shareOfACore(pids...)
@@ -43,8 +44,9 @@ func idleShop(t *testing.T, clustered bool) *shop {
 
 // TestClosedSales counts what sales that are over cost Redis. It takes little CPU time.
 func TestClosedSales(t *testing.T) {
-	long(t)
-	t.Parallel()
+	defer failOnPanic(t)
+
+	mostlyWaits(t)
 	plain, reselling := closedShop(t), closedShop(t)
 	plain.start()
 	reselling.start(resellingOn)

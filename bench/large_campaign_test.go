@@ -37,28 +37,31 @@ func largeCampaign(t *testing.T, skus int) (*shop, []reservation.Scope) {
 	return s, scopes
 }
 
-func (s *shop) sellCampaign(scopes []reservation.Scope) {
+func TestLargeCampaign(t *testing.T) {
+	defer failOnPanic(t)
+
+	long(t)
+
+	s, scopes := largeCampaign(t, *campaignSKUs)
 	for _, scope := range scopes {
 		s.sell(scope, ordersPerSKU)
 	}
 
 	must(s.db.Exec(s.ctx, `VACUUM ANALYZE`))
+
+	s.measureCheck(scopes)
+	s.measureDamagedOverview(scopes)
 }
 
-func TestLargeCampaignCheck(t *testing.T) {
-	long(t)
-
-	s, scopes := largeCampaign(t, *campaignSKUs)
-	s.sellCampaign(scopes)
-
+func (s *shop) measureCheck(scopes []reservation.Scope) {
 	cpuSeconds := func(url string, args ...string) func() float64 {
 		return func() float64 {
-			cmd := exec.CommandContext(s.ctx, stacktest.Program(t), args...)
-			cmd.Dir = t.TempDir()
+			cmd := exec.CommandContext(s.ctx, stacktest.Program(s.t), args...)
+			cmd.Dir = s.t.TempDir()
 			cmd.Env = append(s.environment(), "RECONCILER_POSTGRES_URL="+url)
 
 			if output, err := cmd.CombinedOutput(); err != nil {
-				t.Fatalf("%v: %v\n%s", args, err, output[max(0, len(output)-3000):])
+				s.t.Fatalf("%v: %v\n%s", args, err, output[max(0, len(output)-3000):])
 			}
 
 			return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
@@ -69,18 +72,14 @@ func TestLargeCampaignCheck(t *testing.T) {
 		cpuSeconds(s.db.Config().ConnString(), "check", "--cancelled", "none"),
 		cpuSeconds(s.config.Postgres.URL, "reconcile", "--deep"),
 	)
-	record(t, result{
+	record(s.t, result{
 		work: "CPU time of `check` with " + figure(float64(len(scopes)), "SKUs"), unit: "s", value: m[0],
 		does:   fmt.Sprintf("Each SKU has %d orders.", ordersPerSKU),
 		beside: []reference{{name: "`reconcile --deep`", value: m[1], aim: bound{atMost: 1.5}, want: bound{atMost: 2.5}}},
 	})
 }
 
-func TestLargeCampaignOverview(t *testing.T) {
-	long(t)
-
-	s, scopes := largeCampaign(t, *campaignSKUs)
-	s.sellCampaign(scopes)
+func (s *shop) measureDamagedOverview(scopes []reservation.Scope) {
 	s.run(nil, "reconcile")
 	s.stop(s.start())
 
@@ -92,12 +91,12 @@ func TestLargeCampaignOverview(t *testing.T) {
 	damaged, peak := s.overviewCost("/tasks/group")
 
 	work := "overview with " + figure(float64(tasks), "open tasks")
-	record(t, result{
+	record(s.t, result{
 		work: "CPU time of the " + work, unit: "s", value: damaged,
 		does:   fmt.Sprintf("The daemon's process, per load. Each of %s has %d orders and damaged counters.", figure(float64(len(scopes)), "SKUs"), ordersPerSKU),
 		beside: []reference{{name: "the healthy campaign", value: healthy, aim: bound{atMost: 3}, want: bound{atMost: 6}}},
 	})
-	record(t, result{work: "Memory for the " + work, unit: "MiB", value: peak, want: bound{atMost: 256}, does: "The peak of that daemon."})
+	record(s.t, result{work: "Memory for the " + work, unit: "MiB", value: peak, want: bound{atMost: 256}, does: "The peak of that daemon."})
 }
 
 // overviewCost starts a daemon, and returns its CPU time for one load of the overview, which must have the text.
@@ -138,6 +137,8 @@ func (s *shop) damage(scopes []reservation.Scope) int64 {
 }
 
 func TestLargeCampaignMarking(t *testing.T) {
+	defer failOnPanic(t)
+
 	long(t)
 
 	many := *campaignSKUs
@@ -149,6 +150,10 @@ func TestLargeCampaignMarking(t *testing.T) {
 	t.Run("tenth", func(t *testing.T) { tenth = markingDelay(t, few) })
 	t.Run("whole", func(t *testing.T) { whole = markingDelay(t, many) })
 
+	if tenth == 0 || whole == 0 {
+		return
+	}
+
 	record(t, result{
 		work: "Time until an order is marked in Redis, with " + figure(float64(many), "SKUs"), unit: "s", value: whole,
 		does:   fmt.Sprintf("P95 from the purchase, over %d s at 1,000 purchases per second. The consumer does not mark Redis.", *campaignSeconds),
@@ -159,6 +164,8 @@ func TestLargeCampaignMarking(t *testing.T) {
 
 func markingDelay(t *testing.T, skus int) (seconds float64) {
 	t.Helper()
+
+	defer failOnPanic(t)
 
 	s, scopes := largeCampaign(t, skus)
 	must(s.db.Exec(s.ctx, `ANALYZE`))

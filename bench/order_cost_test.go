@@ -13,6 +13,8 @@ import (
 
 // TestOrderCost measures what the order trigger adds to a consumer's transaction, and to its database.
 func TestOrderCost(t *testing.T) {
+	defer failOnPanic(t)
+
 	const orders, trials = 4000, 5
 	s := newShop(t)
 	scope := s.sale(1, 2*orders*trials)
@@ -28,7 +30,7 @@ func TestOrderCost(t *testing.T) {
 		return each
 	})
 	record(t, result{
-		work: "Order transaction", unit: "µs", value: m[0],
+		work: workOrder, unit: "µs", value: m[0],
 		does:   "One consumer sends BEGIN, a stock update, the insert and COMMIT, which syncs to disk.",
 		beside: []reference{{name: "without the order trigger", value: m[1]}},
 	})

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,7 +20,10 @@ import (
 var publish = flag.Bool("publish", false, "write bench/daemon-results.md and the figures that other pages quote")
 
 // services names the servers that were measured, with their versions.
-var services string
+var (
+	services     string
+	nameServices sync.Once
+)
 
 var loadBefore = strings.Fields(string(must(os.ReadFile("/proc/loadavg"))))[0]
 
@@ -34,33 +38,41 @@ func TestMain(m *testing.M) {
 		return
 	}
 
-	began := time.Now()
-	m.Run()
+	// The large shop waits for the other parallel tests, so they must not wait for its turn to end.
+	flag.Parse()
+	check(flag.Set("test.parallel", "8"))
 
-	terminal := resultTable(slices.Concat(againstRiver, inRealShop, results))
+	began := time.Now()
+	failed := m.Run() != 0
+
+	terminal := resultTable(allResults())
 	terminal.SetColumnConfigs([]table.ColumnConfig{
-		{Number: 1, WidthMax: 36, WidthMaxEnforcer: text.WrapSoft}, {Number: 7, WidthMax: 60, WidthMaxEnforcer: text.WrapSoft},
+		{Number: 1, WidthMax: 36, WidthMaxEnforcer: text.WrapSoft}, {Number: 6, WidthMax: 60, WidthMaxEnforcer: text.WrapSoft},
 	})
 	fmt.Println(terminal.Render())
 
-	if *publish {
-		writePage(began)
+	if *publish && isWholeRun() {
+		check(os.WriteFile("daemon-results.md", []byte(page(began, failed)), 0o644))
 		updateFigures("../README.md")
 		updateFigures("../README.zh-CN.md")
 		updateFigures("../docs/reference/performance.md")
 	}
 }
 
+func isWholeRun() bool {
+	return !*quick && flag.Lookup("test.run").Value.String() == "" && flag.Lookup("test.skip").Value.String() == ""
+}
+
 func resultTable(results []result) table.Writer {
 	w := table.NewWriter()
 	w.SuppressEmptyColumns()
-	w.AppendHeader(table.Row{"Benchmark", "Measured", "At 1/10 scale", "Ratio", "Target", "Required", "Notes"})
+	w.AppendHeader(table.Row{"Benchmark", "Measured", "Ratio", "Target", "Required", "Notes"})
 	for _, r := range results {
-		w.AppendRow(table.Row{r.work, withRange(r.value, r.turns, r.unit), r.tenth, "", r.aim.verdict(r.value, "missed"), r.want.verdict(r.value, "BROKEN"), r.does})
+		w.AppendRow(table.Row{r.work, withRange(r.value, r.turns, r.unit), "", r.aim.verdict(r.value, "missed"), r.want.verdict(r.value, "BROKEN"), r.does})
 		for _, ref := range r.beside {
 			ratio := r.against(ref)
 			w.AppendRow(table.Row{
-				"↳ " + ref.name, withRange(ref.value, ref.turns, r.unit), "", fmt.Sprintf("%.2f", ratio), ref.aim.verdict(ratio, "missed"), ref.want.verdict(ratio, "BROKEN"), ref.does,
+				"↳ " + ref.name, withRange(ref.value, ref.turns, r.unit), fmt.Sprintf("%.2f", ratio), ref.aim.verdict(ratio, "missed"), ref.want.verdict(ratio, "BROKEN"), ref.does,
 			})
 		}
 		w.AppendSeparator()
@@ -90,36 +102,52 @@ func figure(v float64, unit string) string {
 
 const pageText = `# Daemon benchmarks
 
-This page has every result, bound and missed target. [Performance](../docs/reference/performance.md) has the sizing.
-"Under load" means 1,000 purchases per second.
+These are the results in [a large shop](#a-large-shop-under-load), on %d cores that the daemon shares with the servers and the buyers.
+The last two are [microbenchmarks](#microbenchmarks). A rush is 1,000 purchases per second.
+
+%s
+
+[Performance](../docs/reference/performance.md) has the sizing. The gateways have [their own benchmarks](gateway-results.md).
 
 ## Method
 
 %s
 
-- Machine: %d cores of %s, shared by the daemon, the services and the buyers.
-- Load average before the run: %s.
+- Machine: %s, with a load average of %s before the run.
 - Software: %s, %s.
 - PostgreSQL syncs its commits to disk. Redis persistence is off.
 
-Rows marked ↳ are baselines from the same run. The ratio is the reconciler's result divided by the baseline.
-Counts and ratios are more portable across machines than times. A result with a range is the median of three trials, unless its note says otherwise.
+Rows marked ↳ are baselines from the same run, and the ratio is the daemon's result divided by the baseline. A result with a range is a median.
+A *target* is informational. A *required* bound fails the run. A virtual machine's speed can vary by a factor of two or three,
+so required bounds apply only to counts, memory, ratios within the run, and delays that a setting determines.
 
-A *target* is informational, and [Bottlenecks](#bottlenecks) explains any misses.
-A *required* bound catches regressions, and fails the run. A virtual machine's speed can vary by a factor of two or three.
-So bounds apply only to counts, memory, ratios within the run, and delays that a setting determines.
+**The shops.** The daemon has its default settings, with ` + "`mode: act` and `returns.enabled: true`" + `. The release limit is 100%%,
+because the default would halt this many releases. A proxy adds 1 ms to every reply of Redis and PostgreSQL, and counts round trips.
+
+**Releases.** Each of five turns measures the purchases with the daemon's jobs paused, then River, then the daemon. Each contender releases
+10,000 stuck units while buyers buy another sale on the same Redis. Both sales are fresh in each turn, and stay on sale afterwards.
+Only the aged sales are reused: they begin with 100,000 orders, and with 70,000 fences in the window of the release limit.
+
+- The release rate includes the daemon's wait for its next pass. The rate "from the first read" begins when the proxy sees the daemon
+  read a page of the backlog. River is always timed from its first job.
+- River runs one job per reservation on 100 workers, in the proxy's process. It has an empty shop and always fresh sales.
+  It does not fence, so a late order can oversell.
+- Redis and the load generator stand for hosts of their own, so each has its own core and real-time priority. The others get the time that is left.
+- The slowest purchase is that of all turns. Its target is the gateway's time budget.
+
+**Load on PostgreSQL.** The rows count the CPU time of the daemon's server processes, and the shared buffers that its statements read
+according to ` + "`pg_stat_statements`" + `. They cover two idle minutes or one minute of a rush, after the daemon's first quick reconciliation.
+The orders are inserted in five transactions per second, so a consumer that commits each order costs more.
 
 ## A large shop under load
 
-The shop has 10,000 live [buckets](../docs/learn/concepts.md), 100,000 expired ones, and 3 million orders. The daemon uses default
-settings, with ` + "`mode: act` and `returns.enabled: true`" + `. The release limit is disabled, because it would
-halt this many releases. A proxy adds 1 ms to every Redis and PostgreSQL response and
-counts round trips. RocketMQ is not delayed, because clients connect to the broker's advertised address.
-The job queues River and asynq run one job per reservation on 100 workers. They and the baseline loop do not fence, so a late order can oversell.
-They use the same proxy and load, but an empty shop, and run in the proxy's process. Only the daemon's time includes a wait for the next pass.
-asynq and the loop run about 15 minutes before the others, and a virtual machine's speed can change in that time.
-During releases, the cores are divided as in the comparison with River, and River takes turns with the daemon.
-"At 1/10 scale" is a separate trial in the medium shop, which shows what grows with the size.
+The shop has 10,000 live [buckets](../docs/learn/concepts.md), 100,000 expired ones, and 3 million orders.
+
+%s
+
+## A medium shop
+
+The shop is a tenth of the large one.
 
 %s
 
@@ -128,61 +156,50 @@ During releases, the cores are divided as in the comparison with River, and Rive
 These measure the code alone, with an empty shop, no load and local connections.
 
 %s
-
-## Bottlenecks
-
 %s`
 
-const riverText = `## Releases against River
-
-%s rewrites only this section. It was measured on %s, on %d cores of %s (load average before the run: %s).
-
-The medium shop is [the large one](#a-large-shop-under-load) at a tenth of its size. Each of three turns measures a baseline, a control, River and the daemon.
-River has the same backlog, proxy and load, but an empty shop, and runs in the proxy's process.
-Redis and the load generator stand for hosts of their own, so each runs on its own core at real-time priority.
-The daemon, River, the proxy, PostgreSQL and RocketMQ get the time that these two leave, on any core.
-
-%s
-
-`
-
-// writePage leaves the other sections as they are if only the comparison with River has run.
-func writePage(began time.Time) {
-	const (
-		path        = "daemon-results.md"
-		nextHeading = "## A large shop under load"
-	)
-
-	content := string(must(os.ReadFile(path)))
-	if len(inRealShop)+len(results) > 0 {
-		content = page(began)
+func page(began time.Time, failed bool) string {
+	intro := fmt.Sprintf("`make bench` wrote this page on %s, in %.0f minutes.", began.UTC().Format(time.DateOnly), time.Since(began).Minutes())
+	if failed {
+		intro += " **The run failed: a required bound is broken, or rows may be missing.**"
 	}
 
-	if len(againstRiver) > 0 {
-		section := fmt.Sprintf(riverText, "`make bench TESTFLAGS='-run AgainstRiver'`", began.UTC().Format(time.DateOnly),
-			runtime.NumCPU(), processor(), loadBefore, resultTable(againstRiver).RenderMarkdown())
-		content = regexp.MustCompile(`(?s)(## Releases against River.*)?`+nextHeading).ReplaceAllLiteralString(content, section+nextHeading)
-	}
-
-	check(os.WriteFile(path, []byte(content), 0o644))
+	return fmt.Sprintf(pageText, runtime.NumCPU(), summaryTable(allResults()).RenderMarkdown(),
+		intro, processor(), loadBefore, services, runtime.Version(),
+		resultTable(inLargeShop).RenderMarkdown(), resultTable(inMediumShop).RenderMarkdown(), resultTable(inEmptyShop).RenderMarkdown(),
+		bottlenecks(allResults()))
 }
 
-func page(began time.Time) string {
-	intro := fmt.Sprintf("`make bench` wrote this page on %s, in %.0f minutes. It fails if a result violates its required bound.\n"+
-		"`make bench-quick` runs only the short benchmarks. See also [the gateway benchmark](gateway-results.md).",
-		began.UTC().Format(time.DateOnly), time.Since(began).Minutes())
-	if only := flag.Lookup("test.run").Value.String(); only != "" || *quick {
-		intro += "\n\n**This was a partial run: some rows are missing.**"
-	}
-	var limits strings.Builder
-	for _, r := range slices.Concat(inRealShop, results) {
-		if r.limit != "" {
-			wrapped := text.WrapSoft(fmt.Sprintf("- **%s.** %s", r.work, r.limit), 116)
-			fmt.Fprintln(&limits, regexp.MustCompile(` *\n`).ReplaceAllString(strings.TrimSpace(wrapped), "\n  "))
+// bottlenecks explains the missed targets. Rows with the same cause share an entry.
+func bottlenecks(results []result) string {
+	var causes []string
+
+	rowsOf := map[string][]string{}
+
+	for _, r := range results {
+		if r.limit == "" || !r.missesAim() {
+			continue
 		}
+
+		if rowsOf[r.limit] == nil {
+			causes = append(causes, r.limit)
+		}
+
+		rowsOf[r.limit] = append(rowsOf[r.limit], r.work)
 	}
-	return fmt.Sprintf(pageText, intro, runtime.NumCPU(), processor(), loadBefore, services, runtime.Version(),
-		resultTable(inRealShop).RenderMarkdown(), resultTable(results).RenderMarkdown(), &limits)
+
+	if len(causes) == 0 {
+		return ""
+	}
+
+	var section strings.Builder
+	section.WriteString("\n## Bottlenecks\n\nThese rows missed a target.\n\n")
+
+	for _, cause := range causes {
+		fmt.Fprintf(&section, "- **%s.** %s\n", strings.Join(rowsOf[cause], "; "), cause)
+	}
+
+	return section.String()
 }
 
 func processor() string {
@@ -193,7 +210,7 @@ func processor() string {
 }
 
 func updateFigures(path string) {
-	page := withFigures(string(must(os.ReadFile(path))), slices.Concat(againstRiver, inRealShop, results))
+	page := withFigures(string(must(os.ReadFile(path))), allResults())
 	check(os.WriteFile(path, []byte(page), 0o644))
 }
 

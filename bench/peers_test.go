@@ -72,6 +72,7 @@ func (s *shop) withRiver(scope reservation.Scope, ids []string) float64 {
 	defer pool.Close()
 	driver, silent := riverpgxv5.New(pool), slog.New(slog.DiscardHandler)
 	must(must(rivermigrate.New(driver, &rivermigrate.Config{Logger: silent})).Migrate(s.ctx, rivermigrate.DirectionUp, nil))
+	must(pool.Exec(s.ctx, `TRUNCATE river_job`)) // the jobs of earlier turns must not slow this one down
 	clock, workers := newJobClock(len(ids)), river.NewWorkers()
 	river.AddWorker(workers, river.WorkFunc(func(ctx context.Context, job *river.Job[settleJob]) error {
 		return clock.run(func() { s.settleOne(ctx, scope, job.Args.ID) })

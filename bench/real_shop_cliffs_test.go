@@ -14,6 +14,8 @@ import (
 
 // measureOverview asks the console of a daemon whose jobs stand still, so that their reads are not counted.
 func (s *realShop) measureOverview() {
+	s.command("reconcile")
+
 	token, hashed := admin.NewToken()
 	far := *s.far.shop
 	far.config.Returns.Enabled, far.config.Admin.ReadTokenSHA256 = true, hashed.String()
@@ -33,9 +35,9 @@ func (s *realShop) measureOverview() {
 	}
 	must(d.Step(s.ctx, daemon.JobSamples)) // as in any daemon that has run for a minute
 	open()
-	trips, seconds := make([]float64, turns), make([]float64, turns)
+	seconds := make([]float64, turns)
 	for i := range turns {
-		trips[i], seconds[i] = s.far.cost(open)
+		_, seconds[i] = s.far.cost(open)
 	}
 	before := rowsRead()
 	open()
@@ -45,7 +47,6 @@ func (s *realShop) measureOverview() {
 		does:  "The first page load on a warm daemon, with its jobs paused.",
 		limit: "It checks every live bucket in the registry for changes, and reads all but long-ended sales from Redis.",
 	})
-	s.add(result{work: "Round trips for the overview", value: quantile(trips, 0.5)})
 	s.add(result{work: "Registry rows read by the overview, per bucket", value: rows / float64(s.live), want: bound{atMost: 8}})
 }
 
@@ -70,7 +71,6 @@ func (s *realShop) measureRoll() {
 			}
 		})
 	}()
-	before := s.registryRowsRead()
 	trips, seconds := s.command("sale", "roll", "--activity", activity)
 	<-watched
 	s.add(result{
@@ -83,5 +83,4 @@ func (s *realShop) measureRoll() {
 		does: "Most are those of the deep reconciliation, which reads several SKUs at once.",
 	})
 	s.add(result{work: "Round trips for the whole roll, per SKU", value: trips / skus, want: bound{atMost: 23}})
-	s.add(result{work: "Registry rows read by the roll, per SKU", value: (s.registryRowsRead() - before) / skus})
 }

@@ -3,96 +3,143 @@ package bench
 import (
 	"fmt"
 	"os"
-	"slices"
 	"testing"
 	"time"
 
+	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/dev/devstack/stacktest"
 )
 
 // A realShop is busy, old and a millisecond away. bench/daemon-results.md describes it.
 type realShop struct {
-	*shop                // for its own gateways and consumers
-	far      remote      // for the reconciler
-	live     int         // scopes within their retention
-	pid      int         // of the daemon
-	consumer *os.Process // nil until it is started
+	*shop              // for its own gateways and consumers
+	far     remote     // for the reconciler
+	owner   *testing.T // the test whose parts share the shop
+	table   *[]result
+	live    int // scopes within their retention
+	pid     int // of the daemon
+	started time.Time
+	// consumer is nil until it is started.
+	consumer *os.Process
 	rival    rival
-	rows     []result
 }
 
 const (
 	resellingOn    = "RETURNS_ENABLED=true"
 	noReleaseLimit = "FENCER_MAX_RELEASE_PERCENT=100"
-	wholeShop      = 10_000 // scopes within their retention
+	// Scopes within their retention.
+	largeShop  = 10_000
+	mediumShop = 1000
+	// mediumSuffix keeps the names of the two shops' rows apart.
+	mediumSuffix = ", medium shop"
 )
 
-func TestRealShop(t *testing.T) {
-	var others map[string][]reference
-	var tenth, whole []result
-	t.Run("loop and asynq", func(t *testing.T) { others = othersBesideBuyers(t) })
-	t.Run("a tenth", func(t *testing.T) { tenth = measureRealShop(t, wholeShop/10) })
-	t.Run("whole", func(t *testing.T) { long(t); whole = measureRealShop(t, wholeShop) })
-	if whole == nil {
-		*publish = false // the page and the READMEs would give the small shop's figures as the large one's
-		whole, tenth = tenth, nil
-	}
-	for _, r := range whole {
-		if i := slices.IndexFunc(tenth, func(small result) bool { return small.work == r.work }); i >= 0 {
-			r.tenth = withRange(tenth[i].value, tenth[i].turns, "")
-		}
-		r.beside = append(r.beside, others[r.work]...)
-		inRealShop = append(inRealShop, r)
-	}
+func TestMediumShop(t *testing.T) {
+	defer failOnPanic(t)
+
+	s := newRealShop(t, mediumShop, &inMediumShop)
+	s.part("commands", func() { s.measureCommands(mediumSuffix) })
+
+	s.startDaemon()
+	s.part("River in a rush", func() { s.measureRush(mediumSuffix) })
+	s.part("River under light load", func() { s.measureLightLoad(mediumSuffix) })
+	s.part("busy core", s.measureBusyCore)
+	s.part("uneven networks", s.measureUnevenNetworks)
 }
 
-func newRealShop(t *testing.T, live int) *realShop {
+// TestLargeShop has its parts in an order that matters: each leaves sales and orders behind.
+func TestLargeShop(t *testing.T) {
+	defer failOnPanic(t)
+
+	long(t)
+	t.Parallel()
+
+	s := newRealShop(t, largeShop, &inLargeShop, statementStatistics...)
+	must(s.db.Exec(s.ctx, `CREATE EXTENSION pg_stat_statements`))
+	waitingTests.Wait()
+
+	s.part("commands", func() { s.measureCommands("") })
+	s.part("trigger", s.measureTrigger)
+
+	s.startDaemon()
+	s.part("lost messages", s.measureLostMessages)
+	s.steadyPart("PostgreSQL and daemon when idle", s.measureIdle)
+	s.steadyPart("PostgreSQL in a rush", s.measureFreshRushLoad)
+	s.steadyPart("switchover", s.measureSwitchover)
+	s.steadyPart("sustained load", s.measureNeverQuiet)
+	s.steadyPart("River in a rush", func() { s.measureRush("") })
+	s.steadyPart("River under light load", func() { s.measureLightLoad("") })
+	s.steadyPart("PostgreSQL in an aged sale", s.measureAgedRushLoad)
+	s.steadyPart("River in an aged sale", s.measureAgedSale)
+
+	s.stopDaemon()
+	s.part("overview", s.measureOverview)
+	s.part("roll", s.measureRoll)
+	s.part("campaign", s.measureCampaign)
+}
+
+func newRealShop(t *testing.T, live int, table *[]result, postgresSettings ...string) *realShop {
 	t.Helper()
-	s := &realShop{shop: newShop(t), live: live}
+
+	s := &realShop{shop: newShop(t, postgresSettings...), owner: t, table: table, live: live}
 	s.config.Postgres.URL = stacktest.LoginURL(t, s.stack, s.config.Postgres.URL, "seckill_daemon", "seckill_operator")
 	s.seed(live)
 	s.far = s.aMillisecondAway()
+	s.rival = newRival(t)
 
 	return s
 }
 
-func measureRealShop(t *testing.T, live int) []result {
-	t.Helper()
+// part runs a measurement as a subtest, so that -run can select it, and its failure does not end the others.
+func (s *realShop) part(name string, measure func()) {
+	reportTo := func(t *testing.T) {
+		t.Helper()
 
-	s := newRealShop(t, live)
-	s.measureCommands()
-	s.measureTrigger()
-	commands := s.rows
-	s.rows = nil
-	sales := s.openSales()
-	s.pid = s.far.start(resellingOn, noReleaseLimit)
-	if live == wholeShop { // these take minutes of waiting
-		s.measureLostMessages(sales.lost)
-		s.measureIdle()
+		for _, view := range []*shop{s.shop, s.far.shop, s.rival.shop, s.rival.far.shop} {
+			view.t = t
+		}
 	}
-	s.measureSwitchover()
-	s.measureNeverQuiet(sales.unchanged)
-	s.measureStuck(sales)
-	s.stop(s.pid)
-	if s.consumer != nil { // rows can be counted only once all sessions have ended
-		check(s.consumer.Kill())
-	}
-	s.command("reconcile")
-	s.measureOverview()
-	s.measureRoll()
-	s.measureCampaign()
-	return append(s.rows, commands...)
+	defer reportTo(s.owner)
+
+	s.owner.Run(name, func(t *testing.T) {
+		defer failOnPanic(t)
+
+		reportTo(t)
+		measure()
+	})
 }
 
-// add notes a row, and fails the test if it breaks a bound.
+// steadyPart is a part that begins once the daemon has done the work of its start. The first quick reconciliation
+// reads every sale, and the first round of samples stores every version.
+func (s *realShop) steadyPart(name string, measure func()) {
+	const firstRuns = `SELECT count(*)::float8 FROM seckill.job
+		WHERE name = '` + daemon.JobReconcileQuick + `' AND last_finished_at IS NOT NULL AND EXISTS (SELECT FROM seckill.sample_round)`
+
+	s.part(name, func() {
+		time.Sleep(time.Until(s.started.Add(time.Minute)))
+		s.await("the first quick reconciliation and samples", func() bool { return s.number(firstRuns) > 0 })
+
+		measure()
+	})
+}
+
+func (s *realShop) startDaemon() {
+	s.pid = s.far.start(resellingOn, noReleaseLimit)
+	s.started = time.Now()
+}
+
+// stopDaemon also ends the consumer, because rows can be counted only once all sessions have ended.
+func (s *realShop) stopDaemon() {
+	s.stop(s.pid)
+
+	if s.consumer != nil {
+		check(s.consumer.Kill())
+	}
+}
+
 func (s *realShop) add(r result) {
 	s.t.Helper()
-	s.t.Logf("%s: %s", r.work, withRange(r.value, r.turns, r.unit))
-	for _, ref := range r.beside { // a run that is cut short prints no table
-		s.t.Logf("  %s: %s", ref.name, withRange(ref.value, ref.turns, r.unit))
-	}
-	s.rows = append(s.rows, r)
-	require(s.t, r)
+	recordIn(s.t, s.table, r)
 }
 
 // command measures a run of the program.
@@ -101,19 +148,20 @@ func (s *realShop) command(args ...string) (roundTrips, seconds float64) {
 	return s.far.cost(func() { s.far.run([]string{resellingOn}, args...) })
 }
 
-// measureCommands runs before the daemon, whose round trips would be counted too.
-func (s *realShop) measureCommands() {
+// measureCommands runs before the daemon, whose round trips would be counted too. Both shops run it, because a
+// fixed cost weighs more in the medium one, and a cost per sale in the large one.
+func (s *realShop) measureCommands(suffix string) {
 	const unit = "round trips"
 	each := func(work string, n int, most float64, does string, args ...string) {
 		trips, seconds := s.command(args...)
-		s.add(result{work: work, unit: unit, value: trips / float64(n), want: bound{atMost: most}, does: fmt.Sprintf("%s It takes %s.", does, figure(seconds, "s"))})
+		s.add(result{work: work + suffix, unit: unit, value: trips / float64(n), want: bound{atMost: most}, does: fmt.Sprintf("%s It takes %s.", does, figure(seconds, "s"))})
 	}
 	before := s.registryRowsRead()
 	each("Quick reconciliation, per SKU", s.live, 0.37, "`reconcile` over all sales.", "reconcile")
-	s.add(result{work: "Registry rows read by quick reconciliation, per SKU", value: (s.registryRowsRead() - before) / float64(s.live), want: bound{atMost: 7.3}})
+	s.add(result{work: "Registry rows read by quick reconciliation, per SKU" + suffix, value: (s.registryRowsRead() - before) / float64(s.live), want: bound{atMost: 7.3}})
 	each("`status` with reselling enabled, per version", s.live, 0.2, "Every sale has cancelled orders.", "status")
 	file, scopes := s.saleFile("today", 100)
-	each("`sale create --file`, per SKU", len(scopes), 3.5, "A file of 100 SKUs. Its preview and its creation each read all live authority records.", "sale", "create", "--file", file)
+	each("`sale create --file`, per SKU", len(scopes), 3.5, "A file of 100 SKUs.", "sale", "create", "--file", file)
 	for _, scope := range scopes {
 		s.sell(scope, 100)
 	}
@@ -138,26 +186,21 @@ func (s *realShop) measureTrigger() {
 	}
 	insert := eachRow(`INSERT INTO shop.orders VALUES ('t' || i, 't' || i, 'q', 'today', 'sku0', 1, 0, 't' || i)`)
 	pay := eachRow(`UPDATE shop.orders SET status = 'PAID' WHERE order_id = 't' || i`)
-	microseconds := func(trigger bool, before, timed string) func() float64 {
+	microseconds := func(trigger bool) func() float64 {
 		return func() float64 {
 			tx := must(s.db.Begin(s.ctx))
 			defer func() { check(tx.Rollback(s.ctx)) }()
 			if !trigger {
 				must(tx.Exec(s.ctx, `ALTER TABLE shop.orders DISABLE TRIGGER USER`))
 			}
-			must(tx.Exec(s.ctx, before))
-			return 1e6 / perSecond(n, func() { must(tx.Exec(s.ctx, timed)) })
+			must(tx.Exec(s.ctx, insert))
+			return 1e6 / perSecond(n, func() { must(tx.Exec(s.ctx, pay)) })
 		}
 	}
-	m := mediansOf(5, microseconds(true, insert, pay), microseconds(false, insert, pay), microseconds(true, "SELECT", insert), microseconds(false, "SELECT", insert))
+	m := mediansOf(5, microseconds(true), microseconds(false))
 	s.add(result{
 		work: "Order payment update", unit: "µs", value: m[0], does: "An UPDATE of the status, which runs no trigger function.",
 		beside: []reference{{name: "without the order trigger", value: m[1], want: bound{atMost: 2}}},
-	})
-	s.add(result{
-		work: workOrderInsert, unit: "µs", value: m[2], does: "The trigger writes the order's claim.",
-		limit:  "The claim is a second row with its own indexes.",
-		beside: []reference{{name: "without the order trigger", value: m[3]}},
 	})
 }
 
@@ -173,11 +216,10 @@ func (s *realShop) measureIdle() {
 		scanned = `SELECT sum(seq_tup_read)::float8 FROM pg_stat_user_tables WHERE schemaname = 'seckill' AND relname LIKE 'scope%'`
 	)
 
-	// The first round stores a sample of every seeded version, and later ones only the changes.
-	s.await("the first samples", func() bool { return s.number(`SELECT count(*)::float8 FROM seckill.sample_round`) > 0 })
-
 	sizeBefore, rowsBefore, cpuBefore := s.number(size), s.number(scanned), cpuTime(s.pid).Seconds()
-	time.Sleep(minutes * time.Minute)
+	onPostgres, _ := s.postgresLoad(minutes * time.Minute)
+	s.addPostgresLoad(idleLoad, onPostgres)
+
 	each := float64(s.live * minutes)
 	s.add(result{
 		work: "Table growth per idle day, per bucket", unit: "KB", value: (s.number(size) - sizeBefore) / 1000 / each * 24 * 60, want: bound{atMost: 50},
@@ -193,7 +235,6 @@ func (s *realShop) measureIdle() {
 	})
 	s.add(result{
 		work: workPeakMemory, unit: "MiB", value: peakMiB(s.pid), want: bound{atMost: 300},
-		limit: "It grows with the number of buckets in Redis. Quick reconciliation keeps its report in memory.",
 	})
 }
 
@@ -206,8 +247,7 @@ func (s *realShop) measureSwitchover() {
 	})
 	s.add(result{
 		work: "Recovery after a PostgreSQL switchover, per bucket", unit: "round trips", value: trips / float64(s.live), want: bound{atMost: 1},
-		does:  fmt.Sprintf("Measured over the halt, which lasts %s. No bucket has released a unit yet.", figure(seconds, "s")),
-		limit: "Buckets with released units must be scanned and re-fenced.",
+		does: fmt.Sprintf("Measured over the halt, which lasts %s. No bucket has released a unit, which would need a scan.", figure(seconds, "s")),
 	})
 }
 

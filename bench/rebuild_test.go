@@ -17,8 +17,15 @@ import (
 const rebuiltSKUs = 200
 
 func TestRebuild(t *testing.T) {
+	defer failOnPanic(t)
+
 	var small, large rebuildCost
-	if !t.Run("10,000 orders", func(t *testing.T) { small = measureRebuild(t, 10_000) }) {
+	t.Run("10,000 orders", func(t *testing.T) {
+		defer failOnPanic(t)
+
+		small = measureRebuild(t, 10_000)
+	})
+	if small.seconds == 0 {
 		return
 	}
 	record(t, result{
@@ -26,10 +33,12 @@ func TestRebuild(t *testing.T) {
 		does: "From the start of `task approve` until every SKU sells again, minus the wait of fencer.settle. The queue is drained, and a daemon is running.",
 	})
 	t.Run("100,000 orders", func(t *testing.T) {
+		defer failOnPanic(t)
+
 		long(t)
 		large = measureRebuild(t, 100_000)
 		record(t, result{
-			work: "Rebuild of 200 SKUs with 100,000 orders", unit: "s", value: large.seconds, aim: bound{atMost: 14},
+			work: workRebuild, unit: "s", value: large.seconds, aim: bound{atMost: 14},
 			limit: "CPU time. Redis runs one script for each order, on one thread. PostgreSQL and the command each need about as much in all, " +
 				"to read the orders, audit their restores and verify them.",
 			beside: []reference{{name: "with 10,000 orders", value: small.seconds, want: bound{atMost: 15}}},

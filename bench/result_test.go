@@ -2,6 +2,7 @@ package bench
 
 import (
 	"flag"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"testing"
@@ -18,8 +19,7 @@ type result struct {
 	aim    bound     // is only reported
 	want   bound     // is required, so it needs a margin for noise
 	does   string    // what it guarantees, or how it was measured
-	limit  string    // what keeps it from being better, and so why an aim is missed
-	tenth  string    // the same figure in a shop a tenth the size
+	limit  string    // why an aim may be missed; the page shows it only then
 	beside []reference
 }
 
@@ -29,6 +29,11 @@ func (r result) against(ref reference) float64 {
 		return 1
 	}
 	return r.value / ref.value
+}
+
+// missesAim reports whether the result, or its ratio to a reference, falls short of a target.
+func (r result) missesAim() bool {
+	return !r.aim.met(r.value) || slices.ContainsFunc(r.beside, func(ref reference) bool { return !ref.aim.met(r.against(ref)) })
 }
 
 // A reference is something else that was measured in the same run.
@@ -65,18 +70,34 @@ func (b bound) verdict(v float64, remark string) string {
 	return text
 }
 
-// The rows of the tables.
+// The rows of the page's tables.
 var (
-	againstRiver, inRealShop, results []result
-	recording                         sync.Mutex
+	inLargeShop, inMediumShop, inEmptyShop []result
+	recording                              sync.Mutex
 )
 
-// record adds a result to the table, and fails the test if it breaks a bound.
+func allResults() []result { return slices.Concat(inLargeShop, inMediumShop, inEmptyShop) }
+
+// record adds a result to the microbenchmarks.
 func record(t *testing.T, r result) {
 	t.Helper()
+	recordIn(t, &inEmptyShop, r)
+}
+
+// recordIn adds a result to a table, and fails the test if it breaks a bound.
+func recordIn(t *testing.T, table *[]result, r result) {
+	t.Helper()
+
 	recording.Lock()
 	defer recording.Unlock()
-	results = append(results, r)
+
+	// A run that is cut short prints no table.
+	t.Logf("%s: %s", r.work, withRange(r.value, r.turns, r.unit))
+	for _, ref := range r.beside {
+		t.Logf("  %s: %s", ref.name, withRange(ref.value, ref.turns, r.unit))
+	}
+
+	*table = append(*table, r)
 	require(t, r)
 }
 
@@ -98,6 +119,19 @@ func long(t *testing.T) {
 	if *quick {
 		t.Skip("not part of the quick run")
 	}
+}
+
+// waitingTests counts the tests that run while the large shop is seeded.
+var waitingTests sync.WaitGroup
+
+// mostlyWaits marks a test that needs much time and little of the machine. It runs while the large shop is seeded.
+func mostlyWaits(t *testing.T) {
+	t.Helper()
+	long(t)
+
+	waitingTests.Add(1)
+	t.Cleanup(waitingTests.Done)
+	t.Parallel()
 }
 
 // medians takes each measurement three times and returns its median. They take turns, so that a busy
@@ -122,7 +156,16 @@ func quantile(values []float64, q float64) float64 {
 	return slices.Sorted(slices.Values(values))[int(q*float64(len(values)-1))]
 }
 
-// check and must end the run if the benchmark itself fails, in whichever goroutine.
+// failOnPanic keeps a panic from ending the whole run. Every test defers it.
+func failOnPanic(t *testing.T) {
+	t.Helper()
+
+	if cause := recover(); cause != nil {
+		t.Errorf("%v\n%s", cause, debug.Stack())
+	}
+}
+
+// check and must panic if the benchmark itself fails.
 func check(err error) {
 	if err != nil {
 		panic(err)

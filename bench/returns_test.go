@@ -10,8 +10,9 @@ import (
 
 // TestReturns times returns in a version most of whose orders were cancelled before, and their units sold again.
 func TestReturns(t *testing.T) {
-	long(t)
-	t.Parallel()
+	defer failOnPanic(t)
+
+	mostlyWaits(t)
 	const sold, earlier, timed = 10_000, 30_000, 5
 	s := newShop(t)
 	scope := s.sale(1, sold)

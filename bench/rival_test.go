@@ -1,20 +1,25 @@
 package bench
 
 import (
-	"flag"
-	"fmt"
 	"testing"
 
 	"github.com/seckill/reconciler/reservation"
 )
 
-const riverName = "River, 100 workers"
+const (
+	riverName  = "River"
+	riverTurns = 5
+	// These are ratios of the daemon's release rate to River's.
+	targetRatioToRiver = 2
+	minRatioToRiver    = 1
 
-// A rival is the shop in which a loop or a job queue does the daemon's work. Releases behind the daemon's back would halt it.
+	generatorFellBehind = "the load generator fell behind, so the result is not valid: repeat on an idle or larger machine"
+)
+
+// A rival is the shop in which River does the daemon's work. Releases behind the daemon's back would halt it.
 type rival struct {
 	*shop
-	far     remote
-	selling reservation.Scope
+	far remote
 }
 
 func newRival(t *testing.T) rival {
@@ -23,22 +28,22 @@ func newRival(t *testing.T) rival {
 	s := newShop(t)
 	s.useCores(dividedCores(t))
 
-	return rival{shop: s, far: s.aMillisecondAway(), selling: s.sale(1, largeSale)}
+	return rival{shop: s, far: s.aMillisecondAway()}
 }
 
-// A rivalTurn is a contender's work on one backlog.
+// A rivalTurn is River's work on one backlog.
 type rivalTurn struct {
 	trial
 	rate float64
 }
 
-// besideBuyers has a contender settle n reservations under so many purchases per second.
-func (r rival) besideBuyers(purchases int, st stage, n int, work contender) (turn rivalTurn) {
-	buyers := r.rush(r.selling)
+// release has River release a backlog in a fresh sale, under so many purchases per second in another.
+func (r rival) release(purchases int) (turn rivalTurn) {
+	buyers := r.rush(r.sale(1, largeSale))
 	buyers.rate = purchases
 
-	st.with(n, func(scope reservation.Scope, ids []string) float64 {
-		turn.trial = buyers.buyDuring(func() { turn.rate = work(scope, ids) })
+	r.releasing().with(stuck, func(scope reservation.Scope, ids []string) float64 {
+		turn.trial = buyers.buyDuring(func() { turn.rate = r.far.withRiver(scope, ids) })
 
 		return turn.rate
 	})()
@@ -46,160 +51,93 @@ func (r rival) besideBuyers(purchases int, st stage, n int, work contender) (tur
 	return turn
 }
 
-func rateOf(name string, turns []rivalTurn) reference {
-	return medianOf(name, inEach(turns, func(t rivalTurn) float64 { return t.rate }))
-}
-
-// othersBesideBuyers measures the contenders that have no target, and so need not take turns with the daemon.
-func othersBesideBuyers(t *testing.T) map[string][]reference {
-	t.Helper()
-
-	r := newRival(t)
-	rows := map[string][]reference{}
-
-	for _, other := range []struct {
-		name string
-		n    int
-		work contender
-	}{{"sequential loop", 500, loop(r.far.oneByOne)}, {"asynq, 100 workers", 1000, r.far.withAsynq}} {
-		releases := make([]rivalTurn, turns)
-		for i := range releases {
-			releases[i] = r.besideBuyers(rushRate, r.releasing(), other.n, other.work)
-		}
-
-		settled := r.besideBuyers(rushRate, r.settling(), other.n, other.work)
-
-		rows[workRelease] = append(rows[workRelease], rateOf(other.name, releases))
-		rows[workP99] = append(rows[workP99], medianOf("with "+other.name, inEach(releases, rivalTurn.p99)))
-		rows[workSettle] = append(rows[workSettle], reference{name: other.name, value: settled.rate})
-	}
-
-	return rows
-}
-
-// inTurnsWithRiver measures a baseline, a control, River and the daemon, one after the other, in each turn.
-func (l load) inTurnsWithRiver() (sc scenario) {
-	for range turns {
-		l.withJobsPaused(func() {
-			l.withoutReleases(&sc)
-			sc.river = append(sc.river, l.rival.besideBuyers(l.rate, l.rival.releasing(), stuck, l.rival.far.withRiver))
+// inTurnsWithRiver measures a baseline, River and the daemon, one after the other, in each turn.
+func (s *realShop) inTurnsWithRiver(rate int, sales func() workSales) (sc scenario) {
+	for _, buyers := range s.loads(riverTurns, rate, sales) {
+		s.withJobsPaused(func() {
+			buyers.withoutReleases(&sc)
+			sc.river = append(sc.river, s.rival.release(rate))
 		})
 
-		l.withReleases(&sc)
+		d := buyers.withReleases(&sc)
+		s.t.Logf("River %.0f/s, the daemon %.0f/s, and %.0f/s from its first read", sc.river[len(sc.river)-1].rate, d.rate, d.rateFromFirstRead)
 	}
 
 	return sc
 }
 
-// againstRiver is the daemon's release rate, with one and a half times River's as its target.
-func (sc scenario) againstRiver(suffix string) result {
-	river := rateOf(riverName, sc.river)
-	river.aim = bound{atLeast: 1.5}
+// addRates adds the daemon's two release rates beside River's. Only the one that includes the wait for a pass has bounds.
+func (s *realShop) addRates(sc scenario, purchases int, suffix string, others ...reference) {
+	river := medianOf(riverName, inEach(sc.river, func(t rivalTurn) float64 { return t.rate }))
+
+	required := river
+	required.aim = bound{atLeast: targetRatioToRiver}
+	required.want = bound{atLeast: minRatioToRiver}
 
 	rates := inEach(sc.drains, drain.perSecond)
-	rate := quantile(rates, 0.5)
-	river.does = "Timed from its first job. It fences nothing. " + leadOverRiver(rate/river.value)
-
-	return result{work: workRelease + suffix, unit: "/s", value: rate, turns: rates, beside: []reference{river}}
-}
-
-const maxGeneratorMS = 250
-
-// overloaded reports whether purchases piled up or were not made, so that the contenders did not have the same load.
-func (sc scenario) overloaded() bool {
-	fellBehind := func(trials []trial) bool {
-		return quantile(inEach(trials, trial.p99), 0.5) > maxGeneratorMS || quantile(inEach(trials, trial.purchaseRate), 0.5) < 0.98*rushRate
+	whole := result{
+		work: workRelease + suffix, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: append([]reference{required}, others...),
+		limit: "The daemon waits for its next pass, fences every unit, and slows down when it makes commands wait in Redis. River does none of these. " +
+			"The other limits are `redis.busy_percent`, and the CPU time that is left for the daemon and PostgreSQL.",
 	}
+	whole.does = leadOverRiver(whole.against(river))
 
-	return fellBehind(sc.releases) || fellBehind(sc.riverTrials())
-}
-
-func (sc scenario) riverTrials() (trials []trial) {
+	var riverTrials []trial
 	for _, turn := range sc.river {
-		trials = append(trials, turn.trial)
+		riverTrials = append(riverTrials, turn.trial)
 	}
 
-	return trials
+	if fellBehind(sc.releases, purchases) || fellBehind(riverTrials, purchases) {
+		s.t.Error(generatorFellBehind)
+
+		whole.does = "**Not valid: the load generator fell behind.**"
+	}
+
+	s.add(whole)
+
+	rates = inEach(sc.drains, func(d drain) float64 { return d.rateFromFirstRead })
+	if quantile(rates, 0) == 0 {
+		s.t.Error("the proxy did not see the daemon's first read: update pageRead to the command that reads a page")
+
+		return
+	}
+
+	s.add(result{work: "From the first read" + suffix, unit: "/s", value: quantile(rates, 0.5), turns: rates, beside: []reference{river}})
 }
 
-// minRatioToRiver leaves a margin, because equal turns of either contender differ by a factor of two.
-const minRatioToRiver = 0.7
+func (s *realShop) measureRush(shopSuffix string) {
+	s.divideCores()
 
-// addRequired adds a scenario in which the daemon must keep up with River, with a purchase P99 within twice its target.
-func (s *realShop) addRequired(sc scenario, suffix string, others ...reference) {
-	rate := sc.againstRiver(suffix)
-	rate.beside[0].want = bound{atLeast: minRatioToRiver}
-	rate.beside = append(rate.beside, others...)
-	rate.does = fmt.Sprintf("10,000 stuck units among %s live buckets, under a load of 1,000 purchases per second on the same Redis. "+
-		"Includes the wait for the next pass.", figure(float64(s.live), ""))
-	rate.limit = "The daemon slows down when it makes its commands wait, and River does not. " +
-		"Otherwise the limit is `redis.busy_percent`, and then the CPU time that is left for the daemon and PostgreSQL. " +
-		"The time also includes the wait for the first release."
+	suffix := inARush + shopSuffix
+	sc := s.inTurnsWithRiver(rushRate, s.freshSales)
+	alone := s.releaseWithoutBuyers(s.openSale())
 
-	if sc.overloaded() {
-		s.t.Error("the load generator fell behind, so the comparison with River is not valid: repeat on an idle or larger machine")
+	s.addRates(sc, rushRate, suffix, alone.asReference())
+	s.addLatencies(sc, suffix, bound{atMost: targetP99Ratio}, bound{atMost: maxP99Ratio})
 
-		rate.does += " **Not valid: the load generator fell behind.**"
-	}
-
-	s.add(rate)
-
-	waits := inEach(sc.drains, func(d drain) float64 { return d.untilFirst.Seconds() })
+	trips := inEach(sc.drains, func(d drain) float64 { return d.roundTrips })
 	s.add(result{
-		work: "Time until the first of those releases" + suffix, unit: "s", value: quantile(waits, 0.5), turns: waits,
-		limit: "`fencer.every`, and a small first page, which is read and fenced before any unit is released.",
+		work: "Round trips for the releases" + suffix, value: quantile(trips, 0.5), turns: trips,
+		beside: []reference{{name: "without buyers", value: alone.roundTrips, want: bound{atMost: 3}}},
 	})
-
-	for _, row := range sc.rows(suffix) {
-		if row.work == workP99+suffix {
-			baseline := &row.beside[0]
-			baseline.aim = bound{atMost: maxP99Ratio}
-			baseline.want = bound{atMost: 2 * maxP99Ratio}
-			baseline.does = pausedJobs
-		}
-
-		s.add(row)
-	}
 }
 
-// TestAgainstRiver is the large shop's comparison with River, in a shop that takes a tenth of the time to seed.
-func TestAgainstRiver(t *testing.T) {
-	long(t)
+func (s *realShop) measureLightLoad(shopSuffix string) {
+	s.divideCores()
 
-	buyers := newContest(t, wholeShop/10)
-	buyers.addRequired(buyers.inTurnsWithRiver(), ", medium shop")
-	againstRiver = buyers.rows
+	suffix := underLightLoad + shopSuffix
+	sc := s.inTurnsWithRiver(lightRate, s.freshSales)
+
+	s.addRates(sc, lightRate, suffix)
+	s.addLatencies(sc, suffix, bound{atMost: targetP99Ratio}, sc.lenientP99())
 }
 
-// newContest starts the daemon in a shop with so many live buckets, and prepares River's.
-func newContest(t *testing.T, live int) load {
-	t.Helper()
+func (s *realShop) measureAgedSale() {
+	aged := s.agedSales()
 
-	s := newRealShop(t, live)
-	buyers := load{realShop: s, sales: s.openSales(), rate: rushRate}
-	s.pid = s.far.start(resellingOn, noReleaseLimit)
-	s.rival = newRival(t)
-	s.useCores(dividedCores(t))
+	s.divideCores()
+	sc := s.inTurnsWithRiver(rushRate, func() workSales { return aged })
 
-	return buyers
-}
-
-// TestLargeShopReleases measures only the large shop's main release rows. It publishes nothing.
-func TestLargeShopReleases(t *testing.T) {
-	if flag.Lookup("test.run").Value.String() != "LargeShopReleases" {
-		t.Skip("TestRealShop has these rows; use -run LargeShopReleases to measure them alone")
-	}
-
-	*publish = false
-
-	buyers := newContest(t, wholeShop)
-	buyers.withJobsPaused(func() {}) // The work of a start must not slow the baseline down.
-	alone := buyers.settleStuck(buyers.releasing(), buyers.sales.stuck, func(settle func()) { settle() })
-
-	usual := buyers.inTurnsWithRiver()
-	buyers.addRequired(usual, "", alone.asReference())
-	buyers.addReleaseCosts(usual.drains, alone)
-	buyers.measureBusyCore(buyers, alone)
-
-	inRealShop = buyers.rows
+	s.addRates(sc, rushRate, inAnAgedSale)
+	s.addLatencies(sc, inAnAgedSale, bound{atMost: targetP99Ratio}, bound{atMost: maxP99Ratio})
 }

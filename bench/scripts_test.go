@@ -52,6 +52,8 @@ var scriptRows = []scriptRow{
 }
 
 func TestScripts(t *testing.T) {
+	defer failOnPanic(t)
+
 	s := newShop(t)
 	counts := s.useCountedRedis()
 	for _, row := range scriptRows {
@@ -130,6 +132,8 @@ func numberAfter(pattern, text string) float64 {
 
 // Redis serves nobody while a script runs, so the largest groups must be short.
 func TestGroupTime(t *testing.T) {
+	defer failOnPanic(t)
+
 	s := newShop(t)
 	for _, row := range []struct {
 		work string

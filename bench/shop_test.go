@@ -39,11 +39,14 @@ type shop struct {
 	starved bool // its daemon was kept so short of CPU time that it may rightly report an incomplete walk
 }
 
-func newShop(t *testing.T) *shop {
+func newShop(t *testing.T, postgresSettings ...string) *shop {
 	t.Helper()
 
-	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true, PostgresSettings: []string{"fsync=on", "full_page_writes=on"}})
-	services = fmt.Sprintf("Redis %s, PostgreSQL %s, RocketMQ %s", stack.Redis().Version(), stack.Postgres().Version(), stack.NameServer().Version())
+	postgresSettings = append(postgresSettings, "fsync=on", "full_page_writes=on")
+	stack := stacktest.PartlyOwn(t, devstack.Options{Redis: true, Postgres: true, PostgresSettings: postgresSettings})
+	nameServices.Do(func() {
+		services = fmt.Sprintf("Redis %s, PostgreSQL %s, RocketMQ %s", stack.Redis().Version(), stack.Postgres().Version(), stack.NameServer().Version())
+	})
 
 	base := saletest.NewShop(t, stack, "seckill_daemon")
 	base.CreateTopic(4)

@@ -1,13 +1,19 @@
 package bench
 
 import (
+	"fmt"
 	"net/url"
+	"regexp"
+	"strings"
 	"sync"
+	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/seckill/reconciler/internal/dev/devstack/faultproxy"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // A remote is a shop as seen through proxies that delay each answer of Redis and PostgreSQL, and count them.
@@ -63,6 +69,37 @@ func (r remote) stallRedis(length, every time.Duration) (stop func()) {
 	}
 }
 
+// pageRead matches the command that reads a page of the scope's expiry index. It does not match the commands
+// with which the daemon only counts the members or looks at the oldest.
+func pageRead(scope reservation.Scope) *regexp.Regexp {
+	const argument = `\$\d+\r\n[^\r]*\r\n`
+
+	key := reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry)
+
+	return regexp.MustCompile(regexp.QuoteMeta(fmt.Sprintf("zrange\r\n$%d\r\n%s\r\n", len(key), key)) + argument + argument + `\$7\r\nbyscore`)
+}
+
+// firstPageRead returns when the first read of a page of the scope's expiry index passed the proxy during work.
+// The time is zero if there was none.
+func (r remote) firstPageRead(scope reservation.Scope, work func()) time.Time {
+	var first atomic.Pointer[time.Time]
+
+	none := new(time.Time)
+	first.Store(none)
+
+	command := pageRead(scope)
+	r.redisProxy().Tap(func(chunk []byte) {
+		if first.Load() == none && command.Match(chunk) {
+			first.CompareAndSwap(none, new(time.Now()))
+		}
+	})
+	defer r.redisProxy().Tap(nil)
+
+	work()
+
+	return *first.Load()
+}
+
 func (r remote) traffic() (roundTrips, bytes float64) {
 	for _, proxy := range r.proxies {
 		trips, down := proxy.Traffic()
@@ -78,4 +115,26 @@ func (r remote) cost(work func()) (roundTrips, seconds float64) {
 	work()
 	after, _ := r.traffic()
 	return after - before, time.Since(began).Seconds()
+}
+
+func TestOnlyAPageOfTheBacklogIsItsFirstRead(t *testing.T) {
+	scope := reservation.Scope{ActivityID: "a", SKUID: "s", Version: 1}
+	expiry := reservation.DefaultKeyspace.Index(scope, reservation.ReservationExpiry)
+	pending := reservation.DefaultKeyspace.Index(scope, reservation.SendPending)
+
+	for command, want := range map[string]bool{
+		"zrange " + expiry + " -inf 17 byscore limit 0 64 withscores":  true,
+		"zrange " + pending + " -inf 17 byscore limit 0 64 withscores": false,
+		"zrange " + expiry + " 0 0 withscores":                         false,
+		"zcount " + expiry + " -inf 17":                                false,
+	} {
+		var sent []byte
+		for argument := range strings.FieldsSeq(command) {
+			sent = fmt.Appendf(sent, "$%d\r\n%s\r\n", len(argument), argument)
+		}
+
+		if got := pageRead(scope).Match(sent); got != want {
+			t.Errorf("%s: %v, want %v", command, got, want)
+		}
+	}
 }
