@@ -133,6 +133,8 @@ Only the aged sales are reused: they begin with 100,000 orders, and with 70,000 
 - River runs one job per reservation on 100 workers, in the proxy's process. It has an empty shop and always fresh sales.
   It does not fence, so a late order can oversell.
 - Redis and the load generator stand for hosts of their own, so each has its own core and real-time priority. The others get the time that is left.
+- At 400 purchases per second and on a busy core, the P99 may be nine times the baseline, or three times the sum of the baseline and 5 ms.
+  That bound does not apply if the baseline already uses over 85%% of Redis's core.
 - The slowest purchase is that of all turns. Its target is the gateway's time budget.
 
 **Load on PostgreSQL.** The rows count the CPU time of the daemon's server processes, and the shared buffers that its statements read

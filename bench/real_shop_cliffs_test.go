@@ -31,6 +31,7 @@ func (s *realShop) measureOverview() {
 	}
 	rowsRead := func() float64 {
 		d.Postgres.Pool().Reset()
+		d.SaleReports().Postgres.Pool().Reset() // the console counts orders on these connections
 		return s.registryRowsRead()
 	}
 	must(d.Step(s.ctx, daemon.JobSamples)) // as in any daemon that has run for a minute
