@@ -298,7 +298,7 @@ func (f Faults) slow(n int) time.Duration {
 	if f.BytesPerSecond <= 0 {
 		return 0
 	}
-	return time.Duration(n)*time.Second/time.Duration(f.BytesPerSecond)
+	return time.Duration(n) * time.Second / time.Duration(f.BytesPerSecond)
 }
 
 // lost draws the delay of a chunk: Resend if it is lost, else 0.
