@@ -12,6 +12,10 @@ const (
 	// fewMessages are cheap to search for. That is also quicker than waiting for the offsets, which a consumer commits only every few seconds.
 	fewMessages = 256
 
+	// maxOvertaken leaves room for a consumer that works on many queues side by side. With more overtaken buyers, one of its
+	// queues has a backlog of its own.
+	maxOvertaken = 4 * fewMessages
+
 	// The bounds of how long a reading of the offsets is used.
 	minBacklogAge = 1500 * time.Millisecond
 	maxBacklogAge = 2 * time.Minute
@@ -24,23 +28,33 @@ type backlogs struct {
 	readAt time.Time
 }
 
-// searchBefore returns, for each activity with a search due, the Redis time before which a reservation is worth one.
-func (b *backlogs) searchBefore(ctx context.Context, consumers Consumers, activities map[string]*waiting) map[string]int64 {
-	beforeMS := map[string]int64{}
+// progress is which of an activity's reservations are not in the backlog, and so are worth a search.
+type progress struct {
+	beforeMS  int64 // those that were listed before this Redis time
+	overtaken bool  // those that a later one has overtaken. The answers show that seconds sooner than the offsets
+}
+
+func (p progress) covers(m *member) bool {
+	return m.listedMS < p.beforeMS || (p.overtaken && m.overtaken)
+}
+
+// progressOf returns an entry for each activity with a search due.
+func (b *backlogs) progressOf(ctx context.Context, consumers Consumers, activities map[string]*waiting) map[string]progress {
+	all := map[string]progress{}
 	groups := sumByGroup(consumers, activities)
 
 	for activity, w := range activities {
 		switch {
 		case !w.anyDue:
 		case consumers == nil:
-			beforeMS[activity] = math.MaxInt64
+			all[activity] = progress{beforeMS: math.MaxInt64}
 		default:
 			group := consumers.GroupOf(activity)
-			beforeMS[activity] = b.backlogStart(ctx, consumers, group, groups[group])
+			all[activity] = progress{beforeMS: b.backlogStart(ctx, consumers, group, groups[group]), overtaken: w.overtaken <= maxOvertaken}
 		}
 	}
 
-	return beforeMS
+	return all
 }
 
 func sumByGroup(consumers Consumers, activities map[string]*waiting) map[int]waiting {

@@ -50,7 +50,7 @@ type Deps struct {
 	Postgres Postgres
 	// Messages need only tell whether a message is ABSENT, UNKNOWN or neither.
 	Messages Messages
-	Every    time.Duration // the interval between two runs of each part
+	Every    time.Duration // the interval between two runs of each part, but see [Hints.ResendEvery]
 }
 
 // Hints feed the actor with the reservations that have just changed. They follow the new ids in reservation_expiry and
@@ -85,6 +85,10 @@ func (h *Hints) actor() actor {
 
 // refresh reads the new claims and ids, unless another part has just done so.
 func (h *Hints) refresh(ctx context.Context, tally *worker.Tally) {
+	h.refreshIfOlder(ctx, h.Every/4, tally)
+}
+
+func (h *Hints) refreshIfOlder(ctx context.Context, age time.Duration, tally *worker.Tally) {
 	select {
 	case h.refreshing <- struct{}{}:
 		defer func() { <-h.refreshing }()
@@ -92,7 +96,7 @@ func (h *Hints) refresh(ctx context.Context, tally *worker.Tally) {
 		return
 	}
 
-	if time.Since(h.refreshedAt) < h.Every/4 {
+	if time.Since(h.refreshedAt) < age {
 		return
 	}
 	defer func() { h.refreshedAt = time.Now() }()

@@ -8,6 +8,9 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
+// ResendEvery is the interval between two runs of [Hints.Resend]. A resend that is due waits up to that long.
+func (h *Hints) ResendEvery() time.Duration { return h.Every / 2 }
+
 // Resend searches for the messages of unanswered reservations once their resend is due, and sends the absent ones again.
 func (h *Hints) Resend(ctx context.Context) *worker.Tally {
 	tally := worker.NewTally()
@@ -17,7 +20,7 @@ func (h *Hints) Resend(ctx context.Context) *worker.Tally {
 		return tally
 	}
 
-	h.refresh(ctx, tally)
+	h.refreshIfOlder(ctx, h.Every, tally) // so that the runs between those of the other parts read nothing
 
 	candidates := h.resendCandidates(ctx, policy.HintDelay().Resend(), tally)
 	if len(candidates) == 0 {
@@ -40,8 +43,8 @@ func (h *Hints) resendCandidates(ctx context.Context, delay time.Duration, tally
 	// fencer's poll to wake them, and one of their own.
 	listedFor := delay - 2*h.Every
 
-	backlogStartMS := h.backlogs.searchBefore(ctx, h.Walk.Consumers, h.undecided.unanswered(listedFor))
-	candidates := h.permitted(ctx, h.undecided.dueUnanswered(listedFor, backlogStartMS), tally)
+	passed := h.backlogs.progressOf(ctx, h.Walk.Consumers, h.undecided.unanswered(listedFor))
+	candidates := h.permitted(ctx, h.undecided.dueUnanswered(listedFor, passed), tally)
 
 	// They are sorted oldest first. The batch takes the youngest, because the walk gets to the others sooner.
 	surplus := max(len(candidates)-h.Walk.Limits.Batch, 0)

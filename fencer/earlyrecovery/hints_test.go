@@ -347,6 +347,77 @@ func TestAMessageLostInABacklogIsResentWhenTheConsumerGetsThere(t *testing.T) {
 	})
 }
 
+func TestALostMessageDoesNotWaitForTheOffsetsOnceLaterBuyersHaveAnswers(t *testing.T) {
+	for _, backlog := range []int{300, 5000} {
+		for _, answer := range []func(*shop, *buyer) *buyer{(*shop).order, (*shop).refuse} {
+			inShop(t, func(s *shop) {
+				s.group = worker.Group{Lag: int64(backlog), OldestMS: time.Now().UnixMilli()}
+				lost := s.reserve("x")
+				lost.message.State = reservation.MessageAbsent
+				answer(s, s.reserve("x"))
+
+				for range backlog {
+					s.reserve("x")
+				}
+
+				s.run(2)
+
+				if len(lost.resentAfter) != 1 || s.load.searched != 1 {
+					s.t.Errorf("before %d others: resent after %v, with searches for %d messages; want one of each", backlog, lost.resentAfter, s.load.searched)
+				}
+			})
+		}
+	}
+}
+
+func TestTheBacklogOfOneQueueOrSKUIsNotSearched(t *testing.T) {
+	for answeredSKU, backlog := range map[string]int{"x": 2000, "y": 500} {
+		inShop(t, func(s *shop) {
+			s.group = worker.Group{Lag: int64(backlog), OldestMS: time.Now().UnixMilli()}
+			for range backlog {
+				s.reserve("x")
+			}
+
+			for range 10 {
+				s.order(s.reserve(answeredSKU))
+				s.run(1)
+			}
+
+			if s.load.searched > 0 {
+				s.t.Errorf("orders of %s have caused searches for %d of %d queued messages", answeredSKU, s.load.searched, backlog)
+			}
+		})
+	}
+}
+
+func TestALostMessageIsResentWithinHalfASecondOfItsTime(t *testing.T) {
+	inShop(t, func(s *shop) {
+		for range 10 {
+			s.reserve("x").message.State = reservation.MessageAbsent
+			time.Sleep(99 * time.Millisecond)
+		}
+
+		for range 3 {
+			s.hints.Release(s.t.Context())
+			listed := s.load.ids
+
+			for next := time.Now().Add(time.Second); time.Now().Before(next); time.Sleep(s.hints.ResendEvery()) {
+				s.hints.Resend(s.t.Context())
+			}
+
+			if s.load.ids != listed {
+				s.t.Error("the resends have listed the reservations again")
+			}
+		}
+
+		for _, b := range s.buyers {
+			if after := b.resentAfter; len(after) != 1 || after[0] < 2*time.Second || after[0] > 2500*time.Millisecond {
+				s.t.Errorf("%s was resent after %v, want once, after 2 to 2.5 s", b.ID, after)
+			}
+		}
+	})
+}
+
 // The walk reads each of these reservations, and the offsets, about three times a minute.
 func TestAStalledConsumerCostsLittle(t *testing.T) {
 	const backlog = 20_000

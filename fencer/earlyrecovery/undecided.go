@@ -17,6 +17,7 @@ type undecided struct {
 	members map[string]*member
 	answers map[string]*answer
 	listing int // counts the listings
+	places  int // counts the members that were ever listed
 
 	answeredAt map[string]time.Time                // by activity: when a new answer was last seen
 	orderedAt  map[reservation.VersionID]time.Time // when a member's order was last seen, if within [answerPatience]
@@ -31,6 +32,9 @@ type member struct {
 	listedMS int64     // the same on Redis's clock
 	listing  int       // the last one that had it
 	searched bool      // its message needs no further search
+
+	place     int  // in the order of the first listing, which within a bucket is the order of the purchases
+	overtaken bool // a later member of its bucket has an answer
 }
 
 // An answer is an ORDER or REJECTED claim that Redis may not show yet.
@@ -92,7 +96,8 @@ func (u *undecided) update(found listing, answers []worker.Answer) (ordered map[
 
 	for _, ref := range found.refs {
 		if u.members[ref.ID] == nil {
-			u.members[ref.ID] = &member{Ref: ref, listedAt: now, listedMS: found.nowMS[ref.Scope]}
+			u.places++
+			u.members[ref.ID] = &member{Ref: ref, listedAt: now, listedMS: found.nowMS[ref.Scope], place: u.places}
 		}
 
 		if m := u.members[ref.ID]; m.Ref == ref {
@@ -121,9 +126,28 @@ func (u *undecided) update(found listing, answers []worker.Answer) (ordered map[
 		}
 	}
 
+	u.markOvertaken(answers)
 	u.prune(found, now)
 
 	return ordered
+}
+
+func (u *undecided) markOvertaken(answers []worker.Answer) {
+	lastAnswered := map[reservation.Scope]int{}
+
+	for _, a := range answers {
+		if m := u.members[a.ID]; m != nil {
+			lastAnswered[m.Scope] = max(lastAnswered[m.Scope], m.place)
+		}
+	}
+
+	if len(lastAnswered) == 0 {
+		return
+	}
+
+	for _, m := range u.members {
+		m.overtaken = m.overtaken || m.place < lastAnswered[m.Scope]
+	}
 }
 
 func (u *undecided) prune(found listing, now time.Time) {
@@ -236,6 +260,7 @@ func (u *undecided) stalledVersions(minAge time.Duration) map[reservation.Versio
 // waiting describes the buyers without an answer, of an activity or a consumer group.
 type waiting struct {
 	buyers     int
+	overtaken  int  // those of the buyers whom a later one has overtaken
 	anyDue     bool // a message is due for a search
 	answeredAt time.Time
 }
@@ -269,14 +294,18 @@ func (u *undecided) unanswered(minAge time.Duration) map[string]*waiting {
 
 		w.buyers++
 		w.anyDue = w.anyDue || m.dueForSearch(now, minAge)
+
+		if m.overtaken {
+			w.overtaken++
+		}
 	}
 
 	return all
 }
 
-// dueUnanswered returns the reservations that are due for a search, and were listed before their activity's entry in
-// beforeMS, oldest first. An activity without an entry has none.
-func (u *undecided) dueUnanswered(minAge time.Duration, beforeMS map[string]int64) []reservation.Ref {
+// dueUnanswered returns the reservations that are due for a search, and that their activity's consumer has passed,
+// oldest first. An activity without an entry has none.
+func (u *undecided) dueUnanswered(minAge time.Duration, passed map[string]progress) []reservation.Ref {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 
@@ -285,7 +314,7 @@ func (u *undecided) dueUnanswered(minAge time.Duration, beforeMS map[string]int6
 	now := time.Now()
 
 	for _, m := range u.members {
-		if m.listedMS < beforeMS[m.Scope.ActivityID] && m.dueForSearch(now, minAge) {
+		if passed[m.Scope.ActivityID].covers(m) && m.dueForSearch(now, minAge) {
 			due = append(due, m)
 		}
 	}

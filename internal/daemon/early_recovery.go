@@ -96,17 +96,18 @@ func (d *Daemon) hintJobs() []schedule.Job {
 		return nil
 	}
 
-	percent := d.cfg.Fencer.Every / 100
+	every := d.cfg.Fencer.Every
+	percent := every / 100
 
 	return []schedule.Job{
-		d.hintJob(HintRelease, 31*percent, d.hints.Release),
-		d.hintJob(HintConfirm, 37*percent, d.hints.Confirm),
-		d.hintJob(HintResend, 43*percent, d.hints.Resend),
-		d.hintJob(HintReject, 47*percent, d.hints.Reject),
+		d.hintJob(HintRelease, every, 31*percent, d.hints.Release),
+		d.hintJob(HintConfirm, every, 37*percent, d.hints.Confirm),
+		d.hintJob(HintResend, max(d.hints.ResendEvery(), schedule.MinPause), 43*percent, d.hints.Resend),
+		d.hintJob(HintReject, every, 47*percent, d.hints.Reject),
 	}
 }
 
-func (d *Daemon) hintJob(name string, offset time.Duration, part func(context.Context) *worker.Tally) schedule.Job {
+func (d *Daemon) hintJob(name string, every, offset time.Duration, part func(context.Context) *worker.Tally) schedule.Job {
 	run := func(ctx context.Context) *worker.Tally {
 		if !d.policy().RecoversEarly() {
 			return worker.NewTally()
@@ -125,7 +126,7 @@ func (d *Daemon) hintJob(name string, offset time.Duration, part func(context.Co
 	logged := &rate.Sometimes{Interval: logInterval}
 
 	return schedule.Job{
-		Name: name, Schedule: "@every " + d.cfg.Fencer.Every.String(), Limit: hardLimit(earlyRecoveryLimit),
+		Name: name, Schedule: "@every " + every.String(), Limit: hardLimit(earlyRecoveryLimit),
 		Auxiliary: true, Offset: offset, Wanted: d.wantsHints, Quiet: append(worker.QuietCounts(), worker.DoneOrderCreated),
 		Run: func(ctx context.Context) (schedule.Result, error) {
 			tally := run(ctx)

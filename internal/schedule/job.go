@@ -145,6 +145,9 @@ var (
 	ErrStopped        = errors.New("the scheduler has been stopped")
 )
 
+// MinPause is the shortest pause of an "@every" schedule.
+const MinPause = 10 * time.Millisecond
+
 // every is a fixed pause, of any length: cron's own has whole seconds only.
 type every time.Duration
 
@@ -161,7 +164,7 @@ func NextByClock(spec string, now time.Time) time.Time {
 	return time.Time{}
 }
 
-// ParseSchedule reads "@every <duration>" (of 10 ms or more), a descriptor such
+// ParseSchedule reads "@every <duration>" (of [MinPause] or more), a descriptor such
 // as "@hourly", or six cron fields beginning with the second. They are in UTC,
 // unless "CRON_TZ=<zone> " stands before them.
 func ParseSchedule(spec string) (cron.Schedule, error) {
@@ -170,8 +173,8 @@ func ParseSchedule(spec string) (cron.Schedule, error) {
 		if err != nil {
 			return nil, fmt.Errorf("schedule %q: want @every and a duration such as 300ms: %w", spec, err)
 		}
-		if pause < 10*time.Millisecond {
-			return nil, fmt.Errorf("schedule %q: shorter than 10ms", spec)
+		if pause < MinPause {
+			return nil, fmt.Errorf("schedule %q: shorter than %s", spec, MinPause)
 		}
 		return every(pause), nil
 	}
