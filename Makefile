@@ -218,7 +218,7 @@ bench-consumer: $(DEVSTACK) ## compare the built-in consumer with pgbench, and m
 	@$(WITH_UNTUNED_STACK) $(GO) test -timeout 60m -count 1 -tags bench -run '^TestBenchConsumer' -v ./internal/consumer -args $(BENCHFLAGS)
 
 # Each part writes its own section, and has its own flags: make bench-gateway BENCHPARTS=sale BENCHFLAGS='-thousands 100'
-BENCHPARTS ?= million cost sale faults crowd sold-out http-cost http-memory http-limit http-lookups http-sale http-slow-broker
+BENCHPARTS ?= million cost sale faults crowd sold-out http-cost http-memory http-limit http-lookups http-sale http-recovery http-slow-broker
 BENCHFLAGS ?=
 bench_part  = $(if $(filter $1,$(BENCHPARTS)),$4 $(GO) test -timeout 60m -count 1 -tags bench -run '^$2$$' -v $3 -args -publish $(BENCHFLAGS) || failed=1;)
 .PHONY: bench-gateway
@@ -235,7 +235,7 @@ bench-gateway: $(DEVSTACK) ## load-test the gateways; writes bench/gateway-resul
 	$(call bench_part,http-limit,TestBenchServiceAtItsLimit,./internal/dev/tests/examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-lookups,TestBenchServiceLookups,./internal/dev/tests/examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-sale,TestBenchServiceSale,./internal/dev/tests/examples,$(WITH_UNTUNED_STACK)) \
-	$(call bench_part,http-sale,TestBenchServiceRecovery,./internal/dev/tests/examples,$(WITH_UNTUNED_STACK)) \
+	$(call bench_part,http-recovery,TestBenchServiceRecovery,./internal/dev/tests/examples,$(WITH_UNTUNED_STACK)) \
 	$(call bench_part,http-slow-broker,TestBenchServiceWithASlowBroker,./internal/dev/tests/examples,$(WITH_UNTUNED_STACK)) \
 	exit $$failed
 

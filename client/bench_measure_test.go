@@ -4,7 +4,6 @@ package client_test
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,6 +11,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/seckill/reconciler/internal/dev/devstack/benchpage"
 )
 
 // measured is a row of the table.
@@ -144,10 +145,9 @@ func (m measured) perSecond() float64 {
 	return float64(len(m.took)-m.busy-m.unknown) / m.elapsed.Seconds()
 }
 
-// quantile is in milliseconds, over all calls.
-func (m measured) quantile(q float64) float64 {
-	took := slices.Sorted(slices.Values(m.took))
-	return float64(took[min(int(q*m.calls()), len(took)-1)].Microseconds()) / 1000
+// percentile is in milliseconds, over all calls.
+func (m measured) percentile(percent float64) float64 {
+	return float64(benchpage.Percentile(m.took, percent).Microseconds()) / 1000
 }
 
 // cpuPerCall is in microseconds, summed over all servers.
@@ -169,7 +169,7 @@ func (m measured) line() string {
 		invariant = "BROKEN"
 	}
 	return fmt.Sprintf("| %s | %.0f | %.2f | %.2f | %.2f | %.2f | %d | %d (%d) | %s | %s | %s | %.3f | %.1f | %s | %s | %d | %d |",
-		m.name, m.perSecond(), m.quantile(.5), m.quantile(.95), m.quantile(.99), m.quantile(.999),
+		m.name, m.perSecond(), m.percentile(50), m.percentile(95), m.percentile(99), m.percentile(99.9),
 		m.accepted, m.soldOut, m.local, percent(m.timeouts), percent(float64(m.unknown)), percent(float64(m.busy)),
 		float64(m.waited.Microseconds())/1000/m.calls(), m.cpuPerCall(), lag, invariant, m.duplicates, len(m.lost))
 }

@@ -58,7 +58,7 @@ func (p page) write(t *testing.T) {
 	for _, m := range p.rows {
 		table = append(table, m.line())
 		throughput.Groups = append(throughput.Groups, chart.Group{Label: m.name, Values: []float64{math.Round(m.perSecond())}})
-		latency.Groups = append(latency.Groups, chart.Group{Label: m.name, Values: []float64{m.quantile(.5), m.quantile(.99)}})
+		latency.Groups = append(latency.Groups, chart.Group{Label: m.name, Values: []float64{m.percentile(50), m.percentile(99)}})
 		if m.story != "" {
 			stories = append(stories, "- **"+m.name+"**: "+m.story)
 		}
@@ -69,7 +69,7 @@ func (p page) write(t *testing.T) {
 	benchpage.Replace(t, "bench/images/gateway-latency.svg", "(?s).+", latency.File())
 }
 
-const pageText = `%s buyers, %d concurrent requests, a budget of %d ms. Client, Redis and a six-node cluster share %s.
+const pageText = `At least %s requests per load, %d at a time, with a budget of %d ms. Client, Redis and a six-node cluster share %s.
 
 | load | answers/s | P50 ms | P95 | P99 | P99.9 | accepted | sold out (local) | timeouts | unknown | busy | pool wait ms | Redis CPU µs | replica lag, bytes | invariant | duplicates | lost |
 |---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|---|

@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	benchRequests = flag.Int("requests", 40_000, "users of each row")
+	benchRequests = flag.Int("requests", 40_000, "of each row, at least 2000 for its P99.9")
 	benchWorkers  = flag.Int("workers", 32, "requests at once")
 )
 

@@ -14,7 +14,8 @@ func TestAPercentileNeedsEnoughSamplesToDifferFromTheMaximum(t *testing.T) {
 			falling[i] = time.Duration(samples - i)
 		}
 
-		if got, want := benchpage.Percentile(falling, percent), falling[1]; got != want {
+		want := falling[1]
+		if got := benchpage.Percentile(falling, percent); got != want {
 			t.Errorf("the P%v of 1 to %d is %d, want %d", percent, samples, got, want)
 		}
 

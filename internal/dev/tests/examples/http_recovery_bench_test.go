@@ -17,10 +17,10 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The shop rejects 5% of the winners. Another 1%, none of whom it rejects, lose their message.
+// The shop rejects 5% of the winners. Another 5%, none of whom it rejects, lose their message.
 const rejectsEvery = 20
 
-func losesMessage(userID string) bool { return must(strconv.Atoi(userID))%100 == 55 }
+func losesMessage(userID string) bool { return must(strconv.Atoi(userID))%rejectsEvery == 15 }
 
 // recoveryTimes are the rows of the result, with their bounds for the P99 in seconds.
 var recoveryTimes = []struct {
@@ -30,7 +30,7 @@ var recoveryTimes = []struct {
 }{
 	{"released", "from a rejection until its unit is on sale", 3, 3, func(r crowdResult) []time.Duration { return r.untilReleased }},
 	{"marked", "from an order's commit until Redis shows it", 3, 3, func(r crowdResult) []time.Duration { return r.untilMarked }},
-	{"resent", "from a lost message to its order", 3.5, 5, func(r crowdResult) []time.Duration { return r.untilRecovered }},
+	{"resent", "from a lost message to its order", 3, 5, func(r crowdResult) []time.Duration { return r.untilRecovered }},
 }
 
 // recovery has an entry for each rejection, order and lost message.
@@ -42,7 +42,7 @@ func TestBenchServiceRecovery(t *testing.T) {
 	host := benchpage.Host()
 	stack := durableStack(t)
 
-	valid, all := sizeHTTPSale(t, func(t *testing.T, buyers int) crowdResult {
+	valid, all := sizeHTTPSale(t, crowdResults.haveEnoughRecoveries, func(t *testing.T, buyers int) crowdResult {
 		t.Helper()
 		return sellWithFaults(t, stack, buyers)
 	})
@@ -51,10 +51,29 @@ func TestBenchServiceRecovery(t *testing.T) {
 	all.wantAllAnswered(t)
 
 	for _, times := range recoveryTimes {
-		if took := valid.seconds(99, times.of); took > times.required {
+		if took := benchpage.Percentile(valid.samples(times.of), 99).Seconds(); took > times.required {
 			t.Errorf("%s: %.1f s (P99), want at most %v s", times.row, took, times.required)
 		}
 	}
+}
+
+// samples joins those of all runs, because one run has too few rejections and lost messages for a P99.
+func (runs crowdResults) samples(of func(crowdResult) []time.Duration) (all []time.Duration) {
+	for _, r := range runs {
+		all = append(all, of(r)...)
+	}
+
+	return all
+}
+
+func (runs crowdResults) haveEnoughRecoveries() bool {
+	for _, times := range recoveryTimes {
+		if len(runs.samples(times.of)) < benchpage.SamplesFor(99) {
+			return false
+		}
+	}
+
+	return runs.areAllRuns()
 }
 
 func sellWithFaults(t *testing.T, stack *devstack.Stack, buyers int) crowdResult {
@@ -128,16 +147,20 @@ func publishRecovery(t *testing.T, host string, runs crowdResults) {
 	var rows strings.Builder
 
 	for _, times := range recoveryTimes {
-		took := runs.seconds(99, times.of)
-		p99 := fmt.Sprintf("%.1f", took)
-		benchpage.Headline(t, "recovery "+times.name+" P99", p99)
-		fmt.Fprintf(&rows, "| %s, P99 | %s s | %s | %v s |\n", times.row, p99, target(fmt.Sprint(times.target, " s"), took <= times.target), times.required)
+		samples := runs.samples(times.of)
+		median := benchpage.Percentile(samples, 50).Seconds()
+		p99 := benchpage.Percentile(samples, 99).Seconds()
+		aim := target(fmt.Sprint(times.target, " s"), p99 <= times.target)
+
+		benchpage.Headline(t, "recovery "+times.name+" P99", fmt.Sprintf("%.2f", p99))
+		fmt.Fprintf(&rows, "| %s | %s | %.2f s | %.2f s | %s | %v s |\n", times.row, benchpage.Number(len(samples)), median, p99, aim, times.required)
 	}
 
-	benchpage.Publish(t, "http-recovery", fmt.Sprintf(`%s buyers and %s units, on %s. Medians of %d runs.
+	benchpage.Publish(t, "http-recovery", fmt.Sprintf(`%s buyers and %s units, on %s. The samples are those of all %d runs.
 
-| | measured | target | required |
-|---|---|---|---|
-%s| rejected buyers' units that were sold again within the rush | %.0f%% | | |
+| | samples | median | P99 | target for the P99 | required |
+|---|---|---|---|---|---|
+%s
+In the median run, %.0f%% of the rejected buyers' units were sold again within the rush.
 `, benchpage.Number(runs[0].buyers), benchpage.Number(runs[0].units), host, len(runs), &rows, benchpage.Median(runs, soldAgain)))
 }

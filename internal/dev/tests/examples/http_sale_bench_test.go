@@ -22,7 +22,7 @@ import (
 var maxBuyers = flag.Int("buyers", min(6000*runtime.NumCPU(), 48_000), "of the first crowd that the part http-sale tries")
 
 const (
-	minBuyers     = 600
+	minBuyers     = 600 // their 200 winners are just enough for a P99
 	buyersPerUnit = 3
 )
 
@@ -32,7 +32,7 @@ func TestBenchServiceSale(t *testing.T) {
 
 	turns := []plainshop.ConsumerKind{plainshop.Inserting, plainshop.BuiltIn}
 
-	valid, all := sizeHTTPSale(t, func(t *testing.T, buyers int) crowdResult {
+	valid, all := sizeHTTPSale(t, crowdResults.areAllRuns, func(t *testing.T, buyers int) crowdResult {
 		t.Helper()
 
 		results := map[plainshop.ConsumerKind]crowdResult{}
@@ -66,11 +66,13 @@ func (runs crowdResults) baselines() (baselines crowdResults) {
 	return baselines
 }
 
-// sizeHTTPSale halves the crowd until the load generator keeps its schedule in every run of one size.
-func sizeHTTPSale(t *testing.T, sell func(t *testing.T, buyers int) crowdResult) (valid, all crowdResults) {
+func (runs crowdResults) areAllRuns() bool { return len(runs) >= *benchpage.Runs }
+
+// sizeHTTPSale halves the crowd until the load generator keeps its schedule in every run of one size, and those runs are enough.
+func sizeHTTPSale(t *testing.T, enough func(crowdResults) bool, sell func(t *testing.T, buyers int) crowdResult) (valid, all crowdResults) {
 	t.Helper()
 
-	for buyers := *maxBuyers; len(valid) < *benchpage.Runs; {
+	for buyers := *maxBuyers; !enough(valid); {
 		if buyers < minBuyers {
 			all.wantAllAnswered(t)
 			t.Fatalf("no crowd of at least %d buyers was generated on time: repeat on an idle machine", minBuyers)
@@ -144,7 +146,7 @@ func target(bound string, met bool) string {
 	return "≤ " + bound + " missed"
 }
 
-// publishHTTPSale takes the timings from the valid runs. A missing or false answer counts in any run.
+// publishHTTPSale takes the timings from the valid runs, and counts the answers of all.
 func publishHTTPSale(t *testing.T, host string, valid, all crowdResults) {
 	t.Helper()
 
@@ -155,19 +157,50 @@ func publishHTTPSale(t *testing.T, host string, valid, all crowdResults) {
 		return number(figure)
 	}
 
-	benchpage.Publish(t, "http-sale", fmt.Sprintf(`%s buyers and %s units. Times are medians of %d runs, and counts are their totals. Load generator, gateways, consumer, daemon and all three servers share %s.
+	benchpage.Publish(t, "http-sale", fmt.Sprintf(`%s buyers and %s units. Medians of %d runs. Load generator, gateways, consumer, daemon and all three servers share %s.
 
 %s
-| largest crowd tried | generator lag, P99 | unanswered | false answers | calls without a reply | SYSTEM_BUSY replies | by cause | shed, by reason |
-|---|---|---|---|---|---|---|---|
-| %s | %.2f s | %s | %s | %s | %s | %s | %s |
-`, quoted("buyers", valid[0].buyers), quoted("units", valid[0].units), len(valid), host, compareWithBaseline(t, valid),
-		number(all[0].buyers), valid.seconds(99, func(r crowdResult) []time.Duration { return r.lags }),
-		number(all.unanswered()), number(all.falseAnswers()),
-		number(valid.total(func(r crowdResult) int { return r.noReplies })),
-		number(valid.total(func(r crowdResult) int { return r.busyReplies })),
-		valid.byLabel(func(r crowdResult) map[string]int { return r.busyKinds }),
-		valid.byLabel(func(r crowdResult) map[string]int { return r.shedReasons })))
+The answers in every crowd that was tried. Counts are the totals of a row's runs.
+
+%s`, quoted("buyers", valid[0].buyers), quoted("units", valid[0].units), len(valid), host, compareWithBaseline(t, valid), answersByCrowd(all)))
+}
+
+// answersByCrowd returns a table with a row for each size and setup, the largest first.
+func answersByCrowd(all crowdResults) string {
+	bySize := map[int]crowdResults{}
+	for _, r := range all {
+		bySize[r.buyers] = append(bySize[r.buyers], r)
+	}
+
+	var table strings.Builder
+
+	table.WriteString(`| buyers | setup | runs | generator lag, P99 of the worst run | unanswered | false answers | calls without a reply | SYSTEM_BUSY replies | by cause | shed, by reason |
+|---|---|---|---|---|---|---|---|---|---|
+`)
+
+	for _, buyers := range slices.Backward(slices.Sorted(maps.Keys(bySize))) {
+		table.WriteString(bySize[buyers].answersRow("`/v1/buy`"))
+		table.WriteString(bySize[buyers].baselines().answersRow("baseline"))
+	}
+
+	return table.String()
+}
+
+// answersRow takes every cell from the same runs, which have one size.
+func (runs crowdResults) answersRow(setup string) string {
+	var worstLag time.Duration
+	for _, r := range runs {
+		worstLag = max(worstLag, benchpage.Percentile(r.lags, 99))
+	}
+
+	number := benchpage.Number
+
+	return fmt.Sprintf("| %s | %s | %d | %.2f s | %s | %s | %s | %s | %s | %s |\n",
+		number(runs[0].buyers), setup, len(runs), worstLag.Seconds(), number(runs.unanswered()), number(runs.falseAnswers()),
+		number(runs.total(func(r crowdResult) int { return r.noReplies })),
+		number(runs.total(func(r crowdResult) int { return r.busyReplies })),
+		runs.byLabel(func(r crowdResult) map[string]int { return r.busyKinds }),
+		runs.byLabel(func(r crowdResult) map[string]int { return r.shedReasons }))
 }
 
 // compareWithBaseline returns the table of times, and updates those that other pages quote.

@@ -93,10 +93,10 @@ type crowdResult struct {
 // lag is how late the load generator was (P99), in the worse of the sale and its baseline.
 func (r *crowdResult) lag() time.Duration {
 	if r.baseline == nil {
-		return percentile(r.lags, 99)
+		return benchpage.Percentile(r.lags, 99)
 	}
 
-	return max(percentile(r.lags, 99), r.baseline.lag())
+	return max(benchpage.Percentile(r.lags, 99), r.baseline.lag())
 }
 
 // sell lets in more buyers than there are units, and waits for all orders.
@@ -199,11 +199,11 @@ func (runs crowdResults) falseAnswers() int {
 }
 
 // seconds is the median over the runs of a percentile.
-func (runs crowdResults) seconds(percent int, times func(crowdResult) []time.Duration) float64 {
-	return benchpage.Median(runs, func(r crowdResult) float64 { return percentile(times(r), percent).Seconds() })
+func (runs crowdResults) seconds(percent float64, times func(crowdResult) []time.Duration) float64 {
+	return benchpage.Median(runs, func(r crowdResult) float64 { return benchpage.Percentile(times(r), percent).Seconds() })
 }
 
-func (runs crowdResults) firstAnswer(percent int) float64 {
+func (runs crowdResults) firstAnswer(percent float64) float64 {
 	return runs.seconds(percent, func(r crowdResult) []time.Duration { return r.untilFirst })
 }
 

@@ -131,13 +131,5 @@ func (c *openCrowd) p99(of func(visitor) time.Duration) time.Duration {
 	for i, v := range c.visitors {
 		times[i] = of(v)
 	}
-	return percentile(times, 99)
-}
-
-func percentile(times []time.Duration, percent int) time.Duration {
-	if len(times) == 0 {
-		return 0
-	}
-
-	return slices.Sorted(slices.Values(times))[len(times)*percent/100]
+	return benchpage.Percentile(times, 99)
 }

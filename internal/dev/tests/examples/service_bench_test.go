@@ -57,8 +57,9 @@ func (s servedShop) reserve(user string, first bool) (string, error) {
 type cpuCost struct{ server, redis float64 }
 
 type costRound struct {
-	bare, marked, unmarked cpuCost
-	service, example       float64 // purchases per second
+	marked, unmarked         cpuCost
+	bareMarked, bareUnmarked cpuCost
+	service, example         float64 // purchases per second
 }
 
 func TestBenchServiceCost(t *testing.T) {
@@ -82,14 +83,15 @@ func TestBenchServiceCost(t *testing.T) {
 	rounds := make([]costRound, 1+httpRounds)
 	for i := range rounds {
 		rounds[i] = costRound{
-			bare: s.refusalCost(bare, bareProcess.PID(), true), marked: s.refusalCost(s.pool, s.pid, true), unmarked: s.refusalCost(s.pool, s.pid, false),
+			bareMarked: s.refusalCost(bare, bareProcess.PID(), true), marked: s.refusalCost(s.pool, s.pid, true),
+			bareUnmarked: s.refusalCost(bare, bareProcess.PID(), false), unmarked: s.refusalCost(s.pool, s.pid, false),
 			service: s.purchaseRate(s.reserve), example: s.purchaseRate(buyAtExample),
 		}
 		t.Logf("%+v", rounds[i])
 	}
 	r := medianRound(rounds[1:]) // the first warms up the broker
 	r.publish(t, host)
-	if r.bare.server/r.marked.server < 0.55 || r.service < r.example {
+	if r.bareMarked.server/r.marked.server < 0.55 || r.service < r.example {
 		t.Error("want 0.55 of the bare handler's sold-out answers, and as many purchases as the example")
 	}
 }
@@ -136,7 +138,9 @@ func medianRound(rounds []costRound) costRound {
 		}
 	}
 	return costRound{
-		bare:     cost(func(r costRound) cpuCost { return r.bare }),
+		bareMarked:   cost(func(r costRound) cpuCost { return r.bareMarked }),
+		bareUnmarked: cost(func(r costRound) cpuCost { return r.bareUnmarked }),
+
 		marked:   cost(func(r costRound) cpuCost { return r.marked }),
 		unmarked: cost(func(r costRound) cpuCost { return r.unmarked }),
 		service:  benchpage.Median(rounds, func(r costRound) float64 { return r.service }),
@@ -155,8 +159,8 @@ func (r costRound) publish(t *testing.T, host string) {
 | the same, unmarked | %s | %s | %.2f | none | %.1f µs |
 | purchases per second, sent and marked | %s | %s | %.2f | 1 or more | |
 `, httpRounds, benchpage.Number(httpRefusals / *shrink), benchpage.Number(httpBuyers / *shrink), httpCallers, host,
-		number(1/r.marked.server), number(1/r.bare.server), r.bare.server/r.marked.server, r.marked.redis*1e6,
-		number(1/r.unmarked.server), number(1/r.bare.server), r.bare.server/r.unmarked.server, r.unmarked.redis*1e6,
+		number(1/r.marked.server), number(1/r.bareMarked.server), r.bareMarked.server/r.marked.server, r.marked.redis*1e6,
+		number(1/r.unmarked.server), number(1/r.bareUnmarked.server), r.bareUnmarked.server/r.unmarked.server, r.unmarked.redis*1e6,
 		number(r.service), number(r.example), r.service/r.example))
 
 	row := func(c cpuCost) string {

@@ -39,7 +39,7 @@ func TestBenchMillion(t *testing.T) {
 		{Name: "one SKU, baseline", SKUs: 1, Baseline: true},
 	}
 	var table strings.Builder
-	fmt.Fprintf(&table, `Medians of %d runs. Load generator, gateways and Redis share %s.
+	fmt.Fprintf(&table, `Medians of %d runs, but missing and false answers are those of the worst run. Load generator, gateways and Redis share %s.
 
 | scenario | had to retry | no answer | winners never told | false answers | P99 | Redis CPU | P99 ÷ Redis CPU | gateway CPU | peak memory |
 |---|---|---|---|---|---|---|---|---|---|
@@ -52,7 +52,7 @@ func TestBenchMillion(t *testing.T) {
 			runs[n] = c.measure(t, rdb)
 			t.Log(runs[n].row(c.Name))
 		}
-		results[i] = medianMillion(runs)
+		results[i] = sumUpMillion(runs)
 		table.WriteString(results[i].row(c.Name) + "\n")
 	}
 	headline := results[0]
@@ -108,17 +108,22 @@ func (r *millionResult) judge(userKeys []string) {
 	}
 }
 
-func medianMillion(runs []millionResult) (m millionResult) {
+func sumUpMillion(runs []millionResult) (m millionResult) {
 	m.Capped = slices.ContainsFunc(runs, func(r millionResult) bool { return r.Capped })
 	m.Busy = benchpage.Median(runs, func(r millionResult) int { return r.Busy })
-	m.unanswered = benchpage.Median(runs, func(r millionResult) int { return r.unanswered })
-	m.untold = benchpage.Median(runs, func(r millionResult) int { return r.untold })
-	m.falseAnswers = benchpage.Median(runs, func(r millionResult) int { return r.falseAnswers })
 	m.P99 = benchpage.Median(runs, func(r millionResult) float64 { return r.P99 })
 	m.redisCPU = benchpage.Median(runs, func(r millionResult) float64 { return r.redisCPU })
 	m.ratio = benchpage.Median(runs, func(r millionResult) float64 { return r.ratio })
 	m.CPU = benchpage.Median(runs, func(r millionResult) float64 { return r.CPU })
 	m.PeakGB = benchpage.Median(runs, func(r millionResult) float64 { return r.PeakGB })
+
+	// A median would hide the one run in which buyers were let down.
+	for _, r := range runs {
+		m.unanswered = max(m.unanswered, r.unanswered)
+		m.untold = max(m.untold, r.untold)
+		m.falseAnswers = max(m.falseAnswers, r.falseAnswers)
+	}
+
 	return m
 }
 

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"os"
 	"runtime"
-	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -114,8 +113,7 @@ func (c *liveCrowd) run() (r crowdReport) {
 		took[n] = time.Duration(c.took[n].Load())
 	}
 	if !r.Capped {
-		slices.Sort(took)
-		r.P99 = took[million*99/100].Seconds()
+		r.P99 = benchpage.Percentile(took, 99).Seconds()
 	}
 	return r
 }
