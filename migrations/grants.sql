@@ -45,6 +45,7 @@ GRANT EXECUTE ON ROUTINE seckill.placeholders() TO PUBLIC;
 GRANT EXECUTE ON ROUTINE seckill.plan_claims(timestamp with time zone,text,integer) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.purge_claims(timestamp with time zone,text,integer) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.purge_quota_counts() TO seckill_daemon, seckill_operator;
+GRANT EXECUTE ON ROUTINE seckill.quota_is_reached(text,text,bigint) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.quota_of(seckill.scope_allocation) TO PUBLIC;
 GRANT EXECUTE ON ROUTINE seckill.quota_room(text,text,bigint) TO seckill_daemon, seckill_operator;
 GRANT EXECUTE ON ROUTINE seckill.read_orders(text[]) TO PUBLIC;
@@ -100,6 +101,7 @@ GRANT SELECT ON seckill.order_table TO seckill_daemon, seckill_installer, seckil
 GRANT DELETE, INSERT, SELECT ON seckill.order_without_unit TO seckill_daemon, seckill_operator;
 GRANT DELETE, INSERT, SELECT, UPDATE ON seckill.reconcile_run TO seckill_daemon, seckill_operator;
 GRANT DELETE, INSERT, SELECT ON seckill.redis_rejection TO seckill_daemon, seckill_operator;
+GRANT DELETE, INSERT, SELECT ON seckill.registry_change TO seckill_daemon, seckill_operator;
 GRANT SELECT ON seckill.released_buyer TO seckill_operator;
 GRANT DELETE, INSERT, SELECT ON seckill.released_reservation TO seckill_daemon, seckill_operator;
 GRANT SELECT ON seckill.reservation_claim TO seckill_daemon, seckill_operator;

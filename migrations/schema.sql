@@ -400,6 +400,18 @@ CREATE INDEX redis_rejection_age ON seckill.redis_rejection USING btree (recorde
 GRANT DELETE, INSERT, SELECT ON seckill.redis_rejection TO seckill_daemon;
 GRANT DELETE, INSERT, SELECT ON seckill.redis_rejection TO seckill_operator;
 
+-- One row for each transaction and SKU that it changed in the registry. The XOR of all tokens is the registry's revision.
+CREATE TABLE seckill.registry_change (
+    token bigint NOT NULL,
+    -- NULL in the row that stands for all older ones.
+    activity_id text,
+    sku_id text,
+    noted_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+    CONSTRAINT registry_change_pkey PRIMARY KEY (token)
+);
+GRANT DELETE, INSERT, SELECT ON seckill.registry_change TO seckill_daemon;
+GRANT DELETE, INSERT, SELECT ON seckill.registry_change TO seckill_operator;
+
 /* VIEW seckill.released_buyer (
     activity_id text,
     sku_id text,
@@ -527,6 +539,7 @@ CREATE INDEX scope_held ON seckill.scope USING btree (held_at) WHERE held_at IS 
 CREATE INDEX scope_rebuilding ON seckill.scope USING btree (activity_id) WHERE rebuild_transfers IS NOT NULL;
 CREATE INDEX scope_retention ON seckill.scope USING btree (retention_until);
 CREATE INDEX scope_supplied ON seckill.scope USING btree (retention_until) WHERE added > 0 OR withdrawn > 0;
+CREATE TRIGGER note_change AFTER INSERT OR DELETE OR UPDATE ON seckill.scope FOR EACH ROW EXECUTE FUNCTION seckill.note_registry_change(); -- ENABLE ALWAYS
 CREATE CONSTRAINT TRIGGER revoke_quota AFTER UPDATE OF added, withdrawn ON seckill.scope DEFERRABLE INITIALLY DEFERRED FOR EACH ROW WHEN ((new.added - new.withdrawn) <> (old.added - old.withdrawn)) EXECUTE FUNCTION seckill.revoke_quota();
 GRANT INSERT, SELECT, UPDATE ON seckill.scope TO seckill_daemon;
 GRANT INSERT, SELECT, UPDATE ON seckill.scope TO seckill_operator;
@@ -577,6 +590,7 @@ CREATE TABLE seckill.scope_allocation (
 CREATE INDEX scope_allocation_newest ON seckill.scope_allocation USING btree (activity_id, activity_version) WHERE total >= 0;
 CREATE INDEX scope_allocation_unaudited ON seckill.scope_allocation USING btree (level_audited_at) WHERE withheld_level <> audited_level;
 CREATE INDEX scope_allocation_unknown ON seckill.scope_allocation USING btree (activity_id) WHERE quota_unknown;
+CREATE TRIGGER note_change AFTER INSERT OR DELETE OR UPDATE ON seckill.scope_allocation FOR EACH ROW EXECUTE FUNCTION seckill.note_registry_change(); -- ENABLE ALWAYS
 CREATE CONSTRAINT TRIGGER revoke_quota AFTER UPDATE OF kept ON seckill.scope_allocation DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION seckill.revoke_quota();
 GRANT INSERT, SELECT, UPDATE ON seckill.scope_allocation TO seckill_daemon;
 GRANT INSERT, SELECT, UPDATE ON seckill.scope_allocation TO seckill_operator;
@@ -1193,6 +1207,13 @@ BEGIN
     PERFORM setval('last_full_sale', 0);
     RETURN NULL;
 END $$;
+
+-- Whether quota_room is 0 or less. A rough count never finds more room than an exact one.
+-- In force since 00901_quota_is_reached.sql.
+CREATE FUNCTION seckill.quota_is_reached(activity text, sku text, version bigint) RETURNS boolean
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = seckill, pg_temp SET row_security = off SET enable_seqscan = off SET jit = off AS $$
+    SELECT CASE WHEN (seckill.count_quota(activity, sku, ARRAY[version], '', false)).room <= 0 THEN seckill.quota_room(activity, sku, version) <= 0 END IS TRUE
+$$;
 
 -- ======== Placing an order ========
 
@@ -3612,4 +3633,19 @@ BEGIN
             NULL; -- this session has made no such count
         END;
     END LOOP;
+END $$;
+
+-- A token commits, is replicated and is lost together with its change. No other transaction has the same token, so none waits
+-- for it. The time is part of the token, because a restored or promoted server uses transaction ids again.
+-- In force since 00900_registry_changes.sql.
+CREATE FUNCTION seckill.note_registry_change() RETURNS trigger
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = seckill, pg_temp AS $$
+BEGIN
+    INSERT INTO registry_change (token, activity_id, sku_id)
+    SELECT hashtextextended(concat_ws(':', pg_current_xact_id(), extract(epoch FROM now()), c.activity_id, c.sku_id), 0), c.activity_id, c.sku_id
+    FROM (VALUES (OLD.activity_id, OLD.sku_id), (NEW.activity_id, NEW.sku_id)) AS c (activity_id, sku_id)
+    WHERE c.activity_id IS NOT NULL
+    ON CONFLICT DO NOTHING;
+
+    RETURN NULL;
 END $$;

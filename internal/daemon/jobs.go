@@ -305,6 +305,9 @@ func (d *Daemon) returnOnce(ctx context.Context) JobVerdict {
 	return verdict
 }
 
+// registryChangesKept is long enough for each copy of the registry that is in regular use to have seen a change.
+const registryChangesKept = time.Minute
+
 // salesJob keeps the registry in step with the shop's own tool. That part also runs in mode observe.
 func (d *Daemon) salesJob() schedule.Job {
 	return schedule.Job{Name: JobSales, Schedule: "@every 15s", Limit: 2 * time.Minute, Run: yielding(d.keepUpWithSales)}
@@ -322,7 +325,8 @@ func (d *Daemon) keepUpWithSales(ctx context.Context) (schedule.Result, error) {
 		d.log.Info("imported a sale that the shop's own tool has made", "activity", v.ActivityID, "sku", v.SKUID, "version", v.Version)
 	}
 	drainErr := d.noteDrained(ctx)
-	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, versionsErr, completeErr, err, drainErr)
+	foldErr := d.comparing.Postgres.Registry.FoldChanges(ctx, registryChangesKept)
+	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, versionsErr, completeErr, err, drainErr, foldErr)
 }
 
 // noteDrained writes only the daemon's own records, so it also runs in mode observe.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -182,15 +183,33 @@ func levelEntry(v reservation.VersionID, actor, reason string, restored, level i
 // VersionsWithholding lists versions that have withheld units, and sell or start within the given time. If there are more than
 // limit, it keeps those that start last. They are in the registry's order.
 func (s *Store) VersionsWithholding(ctx context.Context, within time.Duration, limit int) ([]reservation.VersionID, error) {
+	scopes, now, err := s.Registry.inMemory.liveAndRecent(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var booked []reservation.VersionID
+
+	for i := range scopes {
+		r := &scopes[i]
+		isOpen := r.State == reservation.ScopeActive || r.State == reservation.ScopePaused
+
+		if isOpen && r.Revision > 0 && r.Successor == 0 && r.EndsAt.After(now) && r.StartsAt.Before(now.Add(within)) {
+			booked = append(booked, r.Scope.VersionID())
+		}
+	}
+
+	if len(booked) == 0 {
+		return nil, nil
+	}
+
 	return collect(ctx, s, "list the versions with withheld units", pgx.RowToStructByPos[reservation.VersionID], `
 		SELECT activity_id, sku_id, activity_version FROM (
-			SELECT v.activity_id, v.sku_id, v.activity_version
-			FROM (SELECT activity_id, sku_id, activity_version, min(starts_at) AS starts_at FROM seckill.scope
-			      WHERE retention_until > statement_timestamp() AND ends_at > statement_timestamp() AND starts_at < statement_timestamp() + $1
-			        AND state IN ('ACTIVE', 'PAUSED') GROUP BY 1, 2, 3) AS v
-			CROSS JOIN LATERAL (SELECT FROM seckill.scope_allocation AS a
-				WHERE (activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version)
-				  AND successor IS NULL AND bookings > 0 AND `+withheldOfVersion+` > 0 OFFSET 0) AS a
-			ORDER BY v.starts_at DESC, 1, 2, 3 LIMIT $2) AS newest
-		ORDER BY 1, 2, 3`, within, limit)
+			SELECT v.activity_id, v.sku_id, v.activity_version, v.place FROM `+versionsInOrder+`
+			CROSS JOIN LATERAL (SELECT FROM seckill.scope_allocation AS a WHERE `+sameAsListed+` AND `+withheldOfVersion+` > 0 OFFSET 0) AS a
+			ORDER BY (SELECT min(starts_at) FROM seckill.scope WHERE `+sameAsListed+`) DESC, v.place LIMIT $4) AS newest
+		ORDER BY place`, append(versionColumns(slices.Compact(booked)), limit)...)
 }
+
+// sameAsListed selects the rows of the version v of [versionsInOrder].
+const sameAsListed = `(activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version)`

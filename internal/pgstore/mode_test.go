@@ -145,7 +145,7 @@ var free = []string{
 	// Checks of the fence, clocks and orders.
 	"DaemonFences", "Examine", "ExamineTimeZone", "ReviewViews", "FenceReady", "FindOrders", "Freeze", "ReplacedOrderTables",
 	"LiftChanged", "HasVersionlessClaims", "AfterVersionlessClaims", "OrderPage", "OrderRows", "OrderRowsOfAll", "OrdersWithoutReservation", "Records",
-	"AnsweredSince", "AnswersIn", "CountAnswers", "DifferenceOfAllRounds",
+	"AnsweredSince", "AnswersIn", "CountAnswers", "Transactions", "DifferenceOfAllRounds",
 
 	// The registry of activities and scopes, which an operator changes.
 	"BeginRoll", "CallOffRolls", "ConfirmScopes", "CurrentVersions", "HeldScopes", "HoldScopes", "LockRoll", "NoteCurrent", "RegisterSuccessors", "Reschedule", "RegisterVersion", "SKUs",
@@ -154,7 +154,7 @@ var free = []string{
 	"EverPaused", "HasClaims", "LockCampaign", "Misspellings", "TimesBefore", "TypedTimes", "PauseScopes", "RollRunning", "NoteRollProgress",
 
 	// The same, for many versions at once and without past sales.
-	"PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
+	"FoldChanges", "NewCopy", "PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
 	// Rebuilds, apart from their start.
 	"AwaitRepairLock", "ClaimsOutsideView", "SoldReservations", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuildRunning", "RebuiltSince",
@@ -199,7 +199,7 @@ var free = []string{
 	"CreateReferenceStock", "HasReferenceStock", "MayCreateReferenceStock",
 
 	// Jobs, the lease and the mode.
-	"Jobs.Control", "Registry.Revision", "Registry.ActivityRevisions", "Registry.LiveRevision", "Jobs.List", "Runs.Last", "NotCheckedInRedis", "LastCompleteStart", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
+	"Jobs.Control", "Jobs.List", "Runs.Last", "NotCheckedInRedis", "LastCompleteStart", "LeaseAwaited", "LeaseHolder", "ModeSwitch", "Jobs.Pause", "Jobs.Record", "RequestRun", "Jobs.Resume", "SwitchMode",
 	"RequestFollowUp", "TakeRunRequests",
 
 	// Which buckets can get no further order.

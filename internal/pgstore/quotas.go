@@ -15,7 +15,7 @@ import (
 func (s *Store) FullVersions(ctx context.Context, versions []reservation.VersionID) ([]reservation.VersionID, error) {
 	return collect(ctx, s, "compare the orders with the quota", pgx.RowToStructByPos[reservation.VersionID], `
 		SELECT activity_id, sku_id, activity_version FROM `+versionsInOrder+`
-		WHERE seckill.quota_room(activity_id, sku_id, activity_version) <= 0`, versionColumns(versions)...)
+		WHERE seckill.quota_is_reached(activity_id, sku_id, activity_version)`, versionColumns(versions)...)
 }
 
 // fullnessLasts is for how long a count justifies fences. The wait for a lock may add as much again.

@@ -16,7 +16,11 @@ import (
 )
 
 // Registry holds the sales that the daemon knows: their versions and buckets, states and holds.
-type Registry struct{ database }
+type Registry struct {
+	database
+
+	inMemory *RegistryCopy // serves the reads of all live scopes
+}
 
 // RegisteredScope is a row of the registry.
 type RegisteredScope struct {
@@ -203,12 +207,18 @@ const scopeColumns = `s.activity_id, s.sku_id, s.activity_version, s.bucket_id, 
 
 // scopesWithVersions is each scope s with its version a. OFFSET 0 forces one lookup for each scope that is wanted.
 // A plain join reads the versions of all past sales.
-const scopesWithVersions = `seckill.scope AS s CROSS JOIN LATERAL (
+const scopesWithVersions = `seckill.scope AS s ` + withItsVersion
+
+const withItsVersion = `CROSS JOIN LATERAL (
 	SELECT total, allocated, buckets, successor, moved_at, current_since, roll_flags, withheld_level, bookings FROM seckill.scope_allocation
 	WHERE (activity_id, sku_id, activity_version) = (s.activity_id, s.sku_id, s.activity_version) OFFSET 0) AS a`
 
 // Scopes lists the registered scopes in the order of their names.
 func (s Registry) Scopes(ctx context.Context, f ScopeFilter) ([]RegisteredScope, error) {
+	if f.Live && f.ActivityID == "" {
+		return s.inMemory.live(ctx, f)
+	}
+
 	return collect(ctx, s, "list the registered scopes", scanScope, f.sql(), f.args()...)
 }
 
@@ -364,38 +374,6 @@ func (s Registry) PartValues(ctx context.Context, in reservation.Selection, part
 			WHERE `+chosenSKUs(in.ActivityID, in.SKUID)+` AND `+onlyIf(in.Version != nil, `activity_version = $3`)+`
 			  AND `+onlyIf(in.Bucket != nil, `bucket_id = $4`)+` ORDER BY 1 LIMIT $5) AS found`,
 		in.ActivityID, in.SKUID, in.Version, in.Bucket, limit)
-}
-
-// Revision changes whenever a scope whose retention ends after the given time is added, changed or
-// removed. It is far cheaper than reading them.
-func (s Registry) Revision(ctx context.Context, retainedAfter time.Time) (revision string, err error) {
-	err = s.pool.QueryRow(ctx, `SELECT `+revisionOfRows+` FROM seckill.scope WHERE retention_until > $1`, retainedAfter).Scan(&revision)
-	return revision, failed("list the registered scopes", err)
-}
-
-// Every new version of a row has the id of the transaction that wrote it.
-const revisionOfRows = `concat_ws('/', count(*), sum(hashtextextended(xmin::text, 0)), max(updated_at))`
-
-// ActivityRevision is [Registry.Revision] for one activity.
-type ActivityRevision struct {
-	ActivityID, Revision string
-}
-
-// ActivityRevisions lists the activities in the order of [Registry.Scopes].
-func (s Registry) ActivityRevisions(ctx context.Context, retainedAfter time.Time) ([]ActivityRevision, error) {
-	return collect(ctx, s, "list the registered scopes", pgx.RowToStructByPos[ActivityRevision], `
-		SELECT activity_id, `+revisionOfRows+` FROM seckill.scope WHERE retention_until > $1 GROUP BY activity_id ORDER BY activity_id`, retainedAfter)
-}
-
-// LiveRevision changes whenever [Registry.Scopes] would list other live scopes, or other values for them or their
-// versions. It sends one row instead of thousands.
-func (s Registry) LiveRevision(ctx context.Context) (revision string, err error) {
-	err = s.pool.QueryRow(ctx, `
-		SELECT concat_ws('/', count(*), sum(hashtextextended(s.xmin::text, 0)), max(updated_at), sum(hashtextextended((
-			SELECT a.xmin::text FROM seckill.scope_allocation AS a
-			WHERE (a.activity_id, a.sku_id, a.activity_version) = (s.activity_id, s.sku_id, s.activity_version)), 0)))
-		FROM seckill.scope AS s WHERE retention_until > least(statement_timestamp(), $1)`, time.Now()).Scan(&revision)
-	return revision, failed("list the registered scopes", err)
 }
 
 // JobControl is what operators have asked of the jobs.

@@ -85,7 +85,7 @@ func over(db database, s Store) *Store {
 	s.Brokers = Brokers{db}
 	s.Samples = Samples{db}
 	s.Tasks = Tasks{db}
-	s.Registry = Registry{db}
+	s.Registry.database = db
 	return &s
 }
 
@@ -132,7 +132,8 @@ func Open(ctx context.Context, c config.Postgres, options ...Option) (*Store, er
 		return nil, fmt.Errorf("prepare the PostgreSQL pool: %w", err)
 	}
 	return over(database{pool: pool}, Store{
-		server: &lastSeen{}, snapshots: make(chan struct{}, max(config.MaxConns-1, 1)),
+		Registry: Registry{inMemory: newRegistryCopy(pool)},
+		server:   &lastSeen{}, snapshots: make(chan struct{}, max(config.MaxConns-1, 1)),
 		settings: c, yieldEvery: min(max(c.StatementTimeout/5, time.Millisecond), time.Second),
 	}), nil
 }
@@ -219,8 +220,17 @@ func first[T any](rows []T, err error, what string) (row T, _ error) {
 
 // mustBePrimary returns [ErrInRecovery] on a standby, which may show an old state.
 func mustBePrimary(ctx context.Context, db querier) error {
+	return refuseStandby(db.QueryRow(ctx, inRecoverySQL))
+}
+
+// queueMustBePrimary is [mustBePrimary] for a batch.
+func queueMustBePrimary(batch *pgx.Batch) { batch.Queue(inRecoverySQL).QueryRow(refuseStandby) }
+
+const inRecoverySQL = `SELECT pg_is_in_recovery()`
+
+func refuseStandby(inRecovery pgx.Row) error {
 	var standby bool
-	if err := db.QueryRow(ctx, `SELECT pg_is_in_recovery()`).Scan(&standby); err != nil || !standby {
+	if err := inRecovery.Scan(&standby); err != nil || !standby {
 		return err
 	}
 	return ErrInRecovery

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -17,16 +19,29 @@ import (
 // PostgreSQL's clock and ours, so that a clock that is ahead hides no version on sale.
 func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Version, error) {
 	const action = "list the versions for transfers"
+
+	from := scopesWithVersions
+	args := []any{f.ActivityID, f.SKUID, reconcile.RetentionMargin, f.Version, f.Several, f.Journalled, time.Now()}
+
+	if f.Journalled && f.ActivityID == "" {
+		candidates, err := s.journalledVersions(ctx)
+		if err != nil || len(candidates) == 0 {
+			return nil, err
+		}
+
+		from = scopesOfListedVersions
+		args = append(args, versionColumns(candidates)...)
+	}
+
 	rows, err := s.pool.Query(ctx, `
 		SELECT s.activity_id, s.sku_id, s.activity_version, coalesce(a.allocated, a.total), a.buckets, a.withheld_level, s.starts_at, s.ends_at, s.retention_until, clock_timestamp(),
 		       `+bucketColumns+`
-		FROM `+scopesWithVersions+`
+		FROM `+from+`
 		WHERE `+chosenSKUs(f.ActivityID, f.SKUID)+` AND `+onlyIf(f.Version != nil, `s.activity_version = $4`)+`
 		  AND s.retention_until > least(statement_timestamp(), $7) + $3 AND (NOT $5 OR a.buckets > 1)
 		  AND (NOT $6 OR a.bookings > 0 OR EXISTS (SELECT FROM `+journal+`
 		       WHERE (t.activity_id, t.sku_id, t.activity_version) = (s.activity_id, s.sku_id, s.activity_version)))
-		ORDER BY s.activity_id, s.sku_id, s.activity_version, s.bucket_id`,
-		f.ActivityID, f.SKUID, reconcile.RetentionMargin, f.Version, f.Several, f.Journalled, time.Now())
+		ORDER BY s.activity_id, s.sku_id, s.activity_version, s.bucket_id`, args...)
 	if err != nil {
 		return nil, failed(action, err)
 	}
@@ -56,6 +71,40 @@ func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Ver
 		v.Transfers = append(v.Transfers, t)
 	}
 	return versions, err
+}
+
+// scopesOfListedVersions is [scopesWithVersions] for the versions in $8 to $10.
+const scopesOfListedVersions = `unnest($8::text[], $9::text[], $10::bigint[]) AS listed (activity, sku, version) CROSS JOIN LATERAL (
+	SELECT * FROM seckill.scope WHERE (activity_id, sku_id, activity_version) = (listed.activity, listed.sku, listed.version) OFFSET 0) AS s ` + withItsVersion
+
+// journalledVersions lists the live versions that have bookings or rows in the journal, and perhaps some that are over.
+// Most versions have neither, so it searches the journal once for each activity instead of once for each version.
+func (s *Store) journalledVersions(ctx context.Context) ([]reservation.VersionID, error) {
+	scopes, _, err := s.Registry.inMemory.liveAndRecent(ctx)
+	if err != nil || len(scopes) == 0 {
+		return nil, err
+	}
+
+	var booked []reservation.VersionID
+
+	oldest := map[string]reservation.VersionID{} // by activity
+
+	for i := range scopes {
+		v := scopes[i].Scope.VersionID()
+		if scopes[i].Revision > 0 {
+			booked = append(booked, v)
+		}
+		if known, has := oldest[v.ActivityID]; !has || v.Version < known.Version {
+			oldest[v.ActivityID] = v
+		}
+	}
+
+	return collect(ctx, s, "list the versions with transfers", pgx.RowToStructByPos[reservation.VersionID], `
+		SELECT j.activity_id, j.sku_id, j.activity_version FROM `+versionsInOrder+` CROSS JOIN LATERAL (
+			SELECT activity_id, sku_id, activity_version FROM `+journal+`
+			WHERE t.activity_id = v.activity_id AND t.activity_version >= v.activity_version OFFSET 0) AS j
+		UNION SELECT activity, sku, version FROM unnest($4::text[], $5::text[], $6::bigint[]) AS booked (activity, sku, version)`,
+		slices.Concat(versionColumns(slices.Collect(maps.Values(oldest))), versionColumns(booked))...)
 }
 
 // transfersOf reads the journal of these versions, the oldest rows first.

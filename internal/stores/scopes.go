@@ -21,6 +21,7 @@ import (
 // Scopes joins the registry in PostgreSQL with what Redis holds.
 type Scopes struct {
 	registry *pgstore.Store
+	retained *pgstore.RegistryCopy
 	redis    *redisstore.Store
 	guard    *pgauthority.Guard
 	log      *slog.Logger
@@ -30,13 +31,13 @@ type Scopes struct {
 
 	sawUndecided atomic.Bool
 
-	surveying, checkingAll *semaphore.Weighted // one job at a time
+	checkingAll *semaphore.Weighted // one job at a time
 }
 
 // ForWorkers returns the scopes and the claims as the workers use them. They share one guard.
 func (s *Stores) ForWorkers() (*Scopes, Claims) {
 	guard := &pgauthority.Guard{Postgres: s.Postgres, Redis: s.Redis, Observes: s.Mode.Observes}
-	scopes := &Scopes{registry: s.Postgres, redis: s.Redis, guard: guard, log: s.log, surveying: semaphore.NewWeighted(1), checkingAll: semaphore.NewWeighted(1)}
+	scopes := &Scopes{registry: s.Postgres, retained: s.Postgres.Registry.NewCopy(), redis: s.Redis, guard: guard, log: s.log, checkingAll: semaphore.NewWeighted(1)}
 	return scopes, Claims{Store: s.Postgres, scopes: scopes}
 }
 

@@ -16,10 +16,9 @@ import (
 // that were sound at their last check and have nothing due. It never stands in for a check:
 // a scope with work is checked in the pass that works on it.
 type survey struct {
-	registryCopy
-
-	revision string
-	known    []*known // of each scope
+	registered []pgstore.RegisteredScope
+	generation int64    // of the copy that they come from
+	known      []*known // of each scope
 }
 
 // known is what the last check of a scope has found.
@@ -43,32 +42,18 @@ func (v *survey) needsCheck(i int) bool {
 
 // survey returns the current survey. Any change of the registry starts a new one, which all jobs share.
 func (s *Scopes) survey(ctx context.Context) (*survey, error) {
-	after := s.mark.begin(ctx, s.redis)
-	revision, err := s.registry.Registry.Revision(ctx, after) // first, so that it is never newer than the rows
-	if err != nil {
-		return nil, err
-	}
-	if last := s.last.Load(); last != nil && last.revision == revision {
-		return last, nil
-	}
-	if err := s.surveying.Acquire(ctx, 1); err != nil {
-		return nil, err
-	}
-	defer s.surveying.Release(1)
-
-	before := cmp.Or(s.last.Load(), &survey{})
-	if before.revision == revision {
-		return before, nil
-	}
-
-	rows, err := before.refreshed(ctx, s.registry.Registry, after)
+	copied, err := s.retained.RetainedAfter(ctx, s.mark.begin(ctx, s.redis))
 	if err != nil {
 		return nil, err
 	}
 
 	for { // a failed check may drop the last survey meanwhile, and what it knew must stay forgotten
 		last := s.last.Load()
-		if v := (&survey{rows, revision, last.knownOf(rows.registered)}); s.last.CompareAndSwap(last, v) {
+		if last != nil && last.generation >= copied.Generation {
+			return last, nil
+		}
+
+		if v := (&survey{copied.Scopes, copied.Generation, last.knownOf(copied.Scopes)}); s.last.CompareAndSwap(last, v) {
 			return v, nil
 		}
 	}
@@ -85,13 +70,21 @@ func (v *survey) knownOf(registered []pgstore.RegisteredScope) []*known {
 	}
 	all := make([]*known, len(registered))
 	for i, r := range registered {
-		if k, was := before[r.Scope]; was && v.registered[k].Same(r) {
+		if k, was := before[r.Scope]; was && sameButForLevel(v.registered[k], r) {
 			all[i] = v.known[k]
 		} else {
 			all[i] = &known{}
 		}
 	}
 	return all
+}
+
+// sameButForLevel ignores the withheld units, which can change every second, and on which no check depends.
+func sameButForLevel(a, b pgstore.RegisteredScope) bool {
+	a.Level = b.Level
+	a.Revision = b.Revision
+
+	return a.Same(b)
 }
 
 // pick returns the positions of the scopes that are wanted.

@@ -58,30 +58,22 @@ func (m *Monitor) record(ctx context.Context, samples []pgstore.VersionSample, a
 }
 
 type knownScopes struct {
-	scopes   []pgstore.RegisteredScope
-	revision string
-	at       time.Time
+	scopes []pgstore.RegisteredScope
+	at     time.Time
 }
 
 // LiveScopes returns the scopes within their retention, and when they were read. If PostgreSQL fails, it
 // returns the last known ones with the error, so that the console still shows the sale. Never decide
 // anything from them.
 func (m *Monitor) LiveScopes(ctx context.Context) ([]pgstore.RegisteredScope, time.Time, error) {
-	last := cmp.Or(m.known.Load(), &knownScopes{})
-	now, err := m.readLiveScopes(ctx, last)
-	if err != nil {
-		return slices.Clone(last.scopes), last.at, err
-	}
-	m.known.Store(now)
-	return slices.Clone(now.scopes), now.at, nil
-}
+	readAt := time.Now()
 
-// readLiveScopes reads the rows only if one has changed.
-func (m *Monitor) readLiveScopes(ctx context.Context, last *knownScopes) (_ *knownScopes, err error) {
-	now, registry := knownScopes{scopes: last.scopes, at: time.Now()}, m.stores.Postgres.Registry
-	now.revision, err = registry.LiveRevision(ctx) // first, so that it is never newer than the rows
-	if err == nil && now.revision != last.revision {
-		now.scopes, err = registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	scopes, err := m.stores.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	if err == nil {
+		m.known.Store(&knownScopes{scopes, readAt})
 	}
-	return &now, err
+
+	last := cmp.Or(m.known.Load(), &knownScopes{})
+
+	return slices.Clone(last.scopes), last.at, err
 }
