@@ -31,30 +31,35 @@ FROM seckill.wal_state()`
 SELECT system_identifier, coalesce(database_oid, 0), timeline, (wal_position - '0/0'::pg_lsn)::bigint FROM seckill.server_identity`
 )
 
-// readIdentity reads one row, or the zero Identity where there is none.
-func readIdentity(ctx context.Context, db querier, sql string) (i pgauthority.Identity, err error) {
-	err = db.QueryRow(ctx, sql).Scan(&i.SystemIdentifier, &i.Database, &i.Timeline, &i.WALPosition)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return pgauthority.Identity{}, nil
+// scanIdentity reads one row, and leaves into unchanged where there is none.
+func scanIdentity(into *pgauthority.Identity) func(pgx.Row) error {
+	return func(row pgx.Row) error {
+		err := row.Scan(&into.SystemIdentifier, &into.Database, &into.Timeline, &into.WALPosition)
+		if errors.Is(err, pgx.ErrNoRows) {
+			return nil
+		}
+
+		return err
 	}
-	return i, err
+}
+
+// queueIdentities reads the row first, or a comparison in between would make the WAL seem to have gone back.
+func queueIdentities(batch *pgx.Batch, stored, now *pgauthority.Identity) {
+	batch.Queue(storedIdentitySQL).QueryRow(scanIdentity(stored))
+	batch.Queue(identitySQL).QueryRow(scanIdentity(now))
 }
 
 // IdentityChanged reports whether the server has failed over or been restored since the last [Store.CompareIdentity].
 // It changes nothing. Only seenElsewhere shows a restore that took the row of server_identity back.
 func (s *Store) IdentityChanged(ctx context.Context, seenElsewhere []pgauthority.Identity) (bool, error) {
-	const action = "read PostgreSQL's identity"
+	var stored, now pgauthority.Identity
+	var batch pgx.Batch
 
-	// The row first, or a comparison in between would make the WAL seem to have gone back.
-	stored, err := readIdentity(ctx, s.pool, storedIdentitySQL)
-	if err != nil {
-		return false, failed(action, err)
+	queueIdentities(&batch, &stored, &now)
+	if err := s.runBatch(ctx, &batch); err != nil {
+		return false, failed("read PostgreSQL's identity", err)
 	}
 
-	now, err := readIdentity(ctx, s.pool, identitySQL)
-	if err != nil {
-		return false, failed(action, err)
-	}
 	if now.Timeline == 0 {
 		now.WALPosition = pgauthority.NextCount(stored, seenElsewhere)
 	}
@@ -82,9 +87,6 @@ func (s *Store) CompareIdentity(ctx context.Context, server pgauthority.Server, 
 	}
 	var check pgauthority.IdentityCheck
 	err := s.write(ctx, action, func(tx pgx.Tx) error {
-		if err := mustBePrimary(ctx, tx); err != nil {
-			return err
-		}
 		var err error
 		check, err = checkIdentity(ctx, tx, server, seenElsewhere, doubts)
 		return err
@@ -99,25 +101,27 @@ func (s *Store) CompareIdentity(ctx context.Context, server pgauthority.Server, 
 	return check, nil
 }
 
-// lockIdentity admits one checker at a time, even before there is a row to lock. Otherwise a
+// lockIdentitySQL admits one checker at a time, even before there is a row to lock. Otherwise a
 // position that was read earlier would look like a step back.
+const lockIdentitySQL = `LOCK TABLE seckill.server_identity IN SHARE ROW EXCLUSIVE MODE`
+
 func lockIdentity(ctx context.Context, tx pgx.Tx) error {
-	_, err := tx.Exec(ctx, `LOCK TABLE seckill.server_identity IN SHARE ROW EXCLUSIVE MODE`)
+	_, err := tx.Exec(ctx, lockIdentitySQL)
 	return err
 }
 
 func checkIdentity(ctx context.Context, tx pgx.Tx, server pgauthority.Server, seen []pgauthority.Identity, doubts []reservation.TaskReport) (pgauthority.IdentityCheck, error) {
-	if err := lockIdentity(ctx, tx); err != nil {
-		return pgauthority.IdentityCheck{}, err
-	}
 	var check pgauthority.IdentityCheck
-	stored, err := readIdentity(ctx, tx, storedIdentitySQL)
-	if err == nil {
-		check.Identity, err = readIdentity(ctx, tx, identitySQL)
-	}
-	if err != nil {
+	var stored pgauthority.Identity
+	var reads pgx.Batch
+
+	queueMustBePrimary(&reads)
+	reads.Queue(lockIdentitySQL)
+	queueIdentities(&reads, &stored, &check.Identity)
+	if err := tx.SendBatch(ctx, &reads).Close(); err != nil {
 		return pgauthority.IdentityCheck{}, err
 	}
+
 	if check.Identity.Timeline == 0 {
 		check.Identity.WALPosition = pgauthority.NextCount(stored, seen)
 	}
@@ -135,23 +139,32 @@ func checkIdentity(ctx context.Context, tx pgx.Tx, server pgauthority.Server, se
 			return pgauthority.IdentityCheck{}, err
 		}
 	}
-	if _, err := tx.Exec(ctx, `
+
+	if err := reportDoubts(ctx, tx, doubts); err != nil {
+		return pgauthority.IdentityCheck{}, err
+	}
+
+	return storeIdentity(ctx, tx, server, check)
+}
+
+// storeIdentity completes a check with the open halts. It fails if server is no longer the one that answers.
+func storeIdentity(ctx context.Context, tx pgx.Tx, server pgauthority.Server, check pgauthority.IdentityCheck) (pgauthority.IdentityCheck, error) {
+	var batch pgx.Batch
+
+	now := check.Identity
+	batch.Queue(`
 		INSERT INTO seckill.server_identity (system_identifier, timeline, wal_position, database_oid)
 		VALUES ($1, $2, '0/0'::pg_lsn + $3::numeric, $4)
 		ON CONFLICT (only_row) DO UPDATE SET system_identifier = excluded.system_identifier, timeline = excluded.timeline,
 			wal_position = excluded.wal_position, database_oid = excluded.database_oid, checked_at = clock_timestamp()`,
-		now.SystemIdentifier, now.Timeline, strconv.FormatUint(now.WALPosition, 10), now.Database); err != nil {
-		return pgauthority.IdentityCheck{}, err
-	}
-	if err := stillServer(ctx, tx, server); err != nil {
-		return pgauthority.IdentityCheck{}, err
-	}
-	if err := reportDoubts(ctx, tx, doubts); err != nil {
-		return pgauthority.IdentityCheck{}, err
-	}
-	err = tx.QueryRow(ctx, `SELECT `+serverNameSQL+`, jsonb_object_agg(id, last_seen_at) FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved')`,
-		reservation.TaskPostgresChanged).Scan(&check.Server, &check.Changes)
+		now.SystemIdentifier, now.Timeline, strconv.FormatUint(now.WALPosition, 10), now.Database)
+	batch.Queue(describeServerSQL).QueryRow(func(row pgx.Row) error { return mustBeServer(row, server) })
+	batch.Queue(`SELECT `+serverNameSQL+`, jsonb_object_agg(id, last_seen_at) FROM seckill.manual_task WHERE kind = $1 AND state IN ('open', 'approved')`,
+		reservation.TaskPostgresChanged).QueryRow(func(row pgx.Row) error { return row.Scan(&check.Server, &check.Changes) })
+
+	err := tx.SendBatch(ctx, &batch).Close()
 	check.Halted = len(check.Changes) > 0
+
 	return check, err
 }
 
@@ -203,16 +216,23 @@ func (s *Store) Database(ctx context.Context) (name string, system int64, err er
 // errServerSwapped says that two statements of one check met different servers.
 var errServerSwapped = fmt.Errorf("%w: another server answered in the middle of a check; the check will be repeated", ErrUnavailable)
 
+const describeServerSQL = `
+	SELECT ` + serverNameSQL + `, (SELECT system_identifier FROM pg_control_system()),
+	       (SELECT oid FROM pg_database WHERE datname = current_database()), timeline,
+	       coalesce((SELECT designation FROM seckill.server_designation), ''),
+	       pg_relation_filenode('seckill.reservation_claim'), ` + subscribedSQL + `,
+	       EXISTS (SELECT FROM seckill.manual_task
+	               WHERE kind = '` + reservation.TaskPostgresChanged + `' AND cause = '` + pgauthority.CauseOtherServer + `' AND state IN ('open', 'approved'))
+	FROM seckill.wal_state()`
+
 // describeServer fills in what PostgreSQL says about itself.
-func describeServer(ctx context.Context, db querier) (n pgauthority.ServerAndRecords, err error) {
-	err = db.QueryRow(ctx, `
-		SELECT `+serverNameSQL+`, (SELECT system_identifier FROM pg_control_system()),
-		       (SELECT oid FROM pg_database WHERE datname = current_database()), timeline,
-		       coalesce((SELECT designation FROM seckill.server_designation), ''),
-		       pg_relation_filenode('seckill.reservation_claim'), `+subscribedSQL+`,
-		       EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1 AND cause = $2 AND state IN ('open', 'approved'))
-		FROM seckill.wal_state()`, reservation.TaskPostgresChanged, pgauthority.CauseOtherServer).
-		Scan(&n.Name, &n.Server.System, &n.Server.Database, &n.Server.Timeline, &n.Server.Designation, &n.ClaimsFile, &n.Subscribed, &n.Excluded)
+func describeServer(ctx context.Context, db querier) (pgauthority.ServerAndRecords, error) {
+	return scanServer(db.QueryRow(ctx, describeServerSQL))
+}
+
+func scanServer(row pgx.Row) (n pgauthority.ServerAndRecords, err error) {
+	err = row.Scan(&n.Name, &n.Server.System, &n.Server.Database, &n.Server.Timeline, &n.Server.Designation, &n.ClaimsFile, &n.Subscribed, &n.Excluded)
+
 	return n, err
 }
 
@@ -237,7 +257,11 @@ func (s *Store) ReadLiveAuthorityRecords(ctx context.Context, keeper pgauthority
 }
 
 func stillServer(ctx context.Context, tx pgx.Tx, server pgauthority.Server) error {
-	now, err := describeServer(ctx, tx)
+	return mustBeServer(tx.QueryRow(ctx, describeServerSQL), server)
+}
+
+func mustBeServer(described pgx.Row, server pgauthority.Server) error {
+	now, err := scanServer(described)
 	if err == nil && now.Server != server {
 		return errServerSwapped
 	}
