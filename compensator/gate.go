@@ -38,6 +38,7 @@ type FenceGate struct {
 	// processes from using the same budget.
 	mu       sync.Mutex
 	credits  map[reservation.Scope]credit
+	counts   map[reservation.Scope]fenceCount
 	underWay []release
 }
 

@@ -49,7 +49,9 @@ type Reserved struct {
 func (g *FenceGate) SetMax(m MaxRelease) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.Max, g.credits = m, nil
+	g.Max = m
+	g.credits = nil
+	g.counts = nil
 }
 
 func rejected(c *worker.Case) bool {
@@ -88,21 +90,9 @@ func (g *FenceGate) admit(ctx context.Context, cases []worker.Case, fenced *Fenc
 		return cases, nil
 	}
 	g.underWay = slices.DeleteFunc(g.underWay, release.ended)
-	window := g.Max.Window
-	if !slices.ContainsFunc(cases, inferred) {
-		window = 0 // only the halts matter
-	}
-	use, err := g.Claims.ReleaseUse(ctx, scopes, window)
+	use, left, err := g.readBudgets(ctx, scopes, cases, tally)
 	if err != nil {
-		return nil, fmt.Errorf("read how much was released lately: %w", err)
-	}
-	left := g.budgets(ctx, scopes, use, tally)
-	waited, err := g.awaitReleases(ctx, left, len(cases))
-	if err != nil {
-		return nil, fmt.Errorf("wait for the releases under way: %w", err)
-	}
-	if waited {
-		left = g.budgets(ctx, slices.Collect(maps.Keys(left)), use, tally)
+		return nil, err
 	}
 	admitted := make([]worker.Case, 0, len(cases))
 	storm := worker.NewTally()
@@ -133,12 +123,7 @@ func (g *FenceGate) admit(ctx context.Context, cases []worker.Case, fenced *Fenc
 // undecided returns the cases that still need a fence. Where the budget is short, it reads the claims
 // again: what another worker has decided meanwhile needs no budget.
 func (g *FenceGate) undecided(ctx context.Context, cases []worker.Case, left map[reservation.Scope]int64, fenced *Fenced, tally *worker.Tally) []worker.Case {
-	wanted := map[reservation.Scope]int64{}
-	for _, c := range cases {
-		if inferred(c) {
-			wanted[c.Member().Scope]++
-		}
-	}
+	wanted := wantedBudgets(cases)
 	short := func(c worker.Case) bool {
 		budget, known := left[c.Member().Scope]
 		return known && wanted[c.Member().Scope] > budget
@@ -169,6 +154,35 @@ func (g *FenceGate) undecided(ctx context.Context, cases []worker.Case, left map
 		}
 		return true
 	})
+}
+
+// wantedBudgets is how much of each scope's budget the cases need.
+func wantedBudgets(cases []worker.Case) map[reservation.Scope]int64 {
+	wanted := map[reservation.Scope]int64{}
+	for _, c := range cases {
+		if inferred(c) {
+			wanted[c.Member().Scope]++
+		}
+	}
+
+	return wanted
+}
+
+// settledBudgets is [FenceGate.budgets] once no release under way can matter to it.
+func (g *FenceGate) settledBudgets(
+	ctx context.Context, scopes []reservation.Scope, use map[reservation.Scope]ReleaseUse, wanted int, tally *worker.Tally,
+) (map[reservation.Scope]int64, error) {
+	left := g.budgets(ctx, scopes, use, tally)
+
+	waited, err := g.awaitReleases(ctx, left, wanted)
+	if err != nil {
+		return nil, fmt.Errorf("wait for the releases under way: %w", err)
+	}
+	if waited {
+		left = g.budgets(ctx, slices.Collect(maps.Keys(left)), use, tally)
+	}
+
+	return left, nil
 }
 
 // budgets is how many fences each scope has left. Scopes with unreadable stock are absent.
@@ -244,11 +258,10 @@ func (g *FenceGate) grantCredit(use map[reservation.Scope]ReleaseUse, left map[r
 	if g.credits == nil {
 		g.credits = map[reservation.Scope]credit{}
 	}
-	var counted int64
-	for scope, u := range use {
-		counted += u.Fenced
+	for scope := range use {
 		delete(g.credits, scope)
 	}
+	counted := fencesIn(use)
 	if counted <= cheapCount {
 		return
 	}

@@ -15,27 +15,45 @@ import (
 type massRelease struct {
 	ledger
 	gate   *FenceGate
-	counts int // how often the fences were counted
+	counts int // how often the fences of the whole window were counted
+
+	fences map[time.Time]int64 // by when they were made
+	read   int64               // claims that all counts have read
 }
 
 func newMassRelease() *massRelease {
 	m := &massRelease{
 		use: map[reservation.Scope]ReleaseUse{scopeA: {}}, reserved: map[reservation.Scope]int64{scopeA: 1_000_000}, asked: map[string][]string{},
+		fences: map[time.Time]int64{},
 	}
 	m.gate = &FenceGate{Claims: m, Stock: m, Tasks: m, Max: MaxRelease{Percent: 5, Window: time.Hour}}
 	return m
 }
 
 func (m *massRelease) ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]ReleaseUse, error) {
-	if window > 0 {
+	if window == m.gate.Max.Window {
 		m.counts++
+		m.read += m.use[scopeA].Fenced
+
+		return m.ledger.ReleaseUse(ctx, scopes, window)
 	}
-	return m.ledger.ReleaseUse(ctx, scopes, window)
+
+	recent := ReleaseUse{Halted: m.use[scopeA].Halted}
+
+	for at, n := range m.fences {
+		if time.Since(at) < window {
+			recent.Fenced += n
+			m.read += n
+		}
+	}
+
+	return map[reservation.Scope]ReleaseUse{scopeA: recent}, nil
 }
 
 func (m *massRelease) released(n int64) {
 	m.use[scopeA] = ReleaseUse{Fenced: m.use[scopeA].Fenced + n}
 	m.reserved[scopeA] -= n
+	m.fences[time.Now()] += n
 }
 
 func (m *massRelease) page(ctx context.Context) int64 {
@@ -56,6 +74,35 @@ func TestAMassReleaseIsCountedRarelyAndStopsAtTheLimit(t *testing.T) {
 			t.Errorf("%d fenced, %d counts, %d halts; want 50000, few counts and a halt", fenced, m.counts, len(m.reports))
 		}
 	})
+}
+
+func TestASlowReleaseCountsOnlyNewFencesAndStopsAtTheLimit(t *testing.T) {
+	for _, pause := range []time.Duration{time.Second, creditTime + time.Second, 20 * time.Second} {
+		for _, byOthers := range []int64{0, 100} {
+			synctest.Test(t, func(t *testing.T) {
+				m := newMassRelease()
+				m.released(20_000)
+
+				var ownTotal int64 // the scope's fences after this gate's last ones
+
+				for {
+					time.Sleep(pause)
+					m.released(byOthers)
+
+					if m.page(t.Context()) == 0 {
+						break
+					}
+
+					ownTotal = m.use[scopeA].Fenced
+				}
+
+				// A full count every five seconds would read 650,000 to 3.5 million claims.
+				if ownTotal > 50_000 || ownTotal < 50_000-byOthers || m.read > 500_000 {
+					t.Errorf("pause %v, %d by others: stopped at %d fences, want 50000; read %d claims", pause, byOthers, ownTotal, m.read)
+				}
+			})
+		}
+	}
 }
 
 func TestCreditEnds(t *testing.T) {

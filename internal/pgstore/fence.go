@@ -155,6 +155,7 @@ func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, wi
 	const action = "count the fences of the window"
 	parts := splitScopes(scopes)
 	// The start of the window is computed first. An index cannot be searched for a volatile expression.
+	// Most shops have no rejections in Redis and no approvals, which spares each fence two lookups.
 	rows, err := s.pool.Query(ctx, `
 		WITH s AS MATERIALIZED (
 		    SELECT u.activity_id, u.sku_id, u.activity_version, u.bucket_id,
@@ -168,8 +169,10 @@ func (s *Store) DaemonFences(ctx context.Context, scopes []reservation.Scope, wi
 		       (SELECT count(*) FROM seckill.reservation_claim AS c
 		        WHERE c.outcome = 'FENCED' AND c.activity_id = s.activity_id AND c.sku_id = s.sku_id
 		          AND c.activity_version = s.activity_version AND c.bucket_id = s.bucket_id
-		          AND c.claimed_at > s.since AND c.reason IS DISTINCT FROM $7 AND `+notForQuota+` AND NOT `+rejectedInRedis+`
-		          AND NOT EXISTS (SELECT FROM `+standingApprovals+` AS a WHERE a.reservation_id = c.reservation_id))
+		          AND c.claimed_at > s.since AND c.reason IS DISTINCT FROM $7 AND `+notForQuota+`
+		          AND NOT (EXISTS (SELECT FROM seckill.redis_rejection) AND `+rejectedInRedis+`)
+		          AND NOT (EXISTS (SELECT FROM `+standingApprovals+` AS a)
+		                   AND EXISTS (SELECT FROM `+standingApprovals+` AS a WHERE a.reservation_id = c.reservation_id)))
 		FROM s`,
 		parts.activities, parts.skus, parts.versions, parts.buckets, window.Microseconds(), reservation.TaskReleaseStorm, ReasonRefence, parts.tags,
 		CauseMaxRelease, limitActor)
@@ -212,14 +215,15 @@ func (s *Store) fenceOneByOne(ctx context.Context, reason string, requests []res
 // FenceReady checks that every order table has the trigger and its backfill, and that
 // order_evidence reads no other table. It returns a [*pgauthority.FenceNotReadyError] or [ErrInRecovery].
 func (s *Store) FenceReady(ctx context.Context) error {
-	const action = "check the order fence"
-	if err := mustBePrimary(ctx, s.pool); err != nil {
-		return failed(action, err)
+	var problems []string
+	var batch pgx.Batch
+
+	queueMustBePrimary(&batch)
+	batch.Queue(`SELECT ARRAY(SELECT seckill.fence_problems())`).QueryRow(func(row pgx.Row) error { return row.Scan(&problems) })
+	if err := s.runBatch(ctx, &batch); err != nil {
+		return failed("check the order fence", err)
 	}
-	problems, err := collect(ctx, s, action, pgx.RowTo[string], `SELECT problem FROM seckill.fence_problems() AS problem`)
-	if err != nil {
-		return err
-	}
+
 	if len(problems) > 0 {
 		return &pgauthority.FenceNotReadyError{Problems: problems}
 	}

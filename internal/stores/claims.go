@@ -97,10 +97,15 @@ func (c Claims) ReleaseUse(ctx context.Context, scopes []reservation.Scope, wind
 	if err != nil {
 		return nil, err
 	}
-	fenced, err := c.Store.DaemonFences(ctx, scopes, window)
+
+	var fenced map[reservation.Scope]int64
+	if window > 0 {
+		fenced, err = c.Store.DaemonFences(ctx, scopes, window)
+	}
 	if err != nil {
 		return nil, err
 	}
+
 	halted, otherCause := map[string]bool{}, map[string]bool{}
 	for _, task := range halts {
 		halted[task.Scope] = true
