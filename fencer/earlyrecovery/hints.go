@@ -30,7 +30,7 @@ type Redis interface {
 // Postgres reads the consumer's answers.
 type Postgres interface {
 	worker.Claims
-	ServerTime(ctx context.Context) (time.Time, error)
+	Transactions(ctx context.Context) (worker.Transactions, error)
 	// CountAnswers counts the answers of each second, among the newest limit of each outcome.
 	CountAnswers(ctx context.Context, since time.Time, limit int) (map[worker.ClaimSecond]int, error)
 	// AnswersIn lists up to limit answers of each of those seconds.

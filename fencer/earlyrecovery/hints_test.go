@@ -23,6 +23,7 @@ func TestAnAnswerShowsASecondAfterItsCommit(t *testing.T) {
 				winner := s.reserve("x")
 				loser := s.reserve("x")
 				insertedAt := time.Now()
+				end := s.begin()
 
 				for range openFor { // later claims commit first
 					s.order(s.reserve("x"))
@@ -32,11 +33,39 @@ func TestAnAnswerShowsASecondAfterItsCommit(t *testing.T) {
 				s.want(enqueued, winner, loser)
 				s.commit(winner, reservation.OutcomeOrder, insertedAt)
 				s.commit(loser, reservation.OutcomeRejected, insertedAt)
+				end()
 				s.run(1)
 				s.want(ordered, winner)
 				s.want(released, loser)
 			})
 		}
+	}
+}
+
+func TestAClaimIsCountedOnlyWhileATransactionOfItsTimeIsOpen(t *testing.T) {
+	const seconds, perSecond = 60, 20
+
+	for _, openFor := range []int{0, 1, 5} {
+		inShop(t, func(s *shop) {
+			var ends []func()
+
+			for second := range seconds {
+				ends = append(ends, s.begin())
+				if second >= openFor {
+					ends[second-openFor]()
+				}
+
+				for range perSecond {
+					s.order(s.reserve("x"))
+				}
+
+				s.run(1)
+			}
+
+			if each := s.load.claims / (seconds * perSecond); each > openFor+4 {
+				t.Errorf("with transactions of %d s, each claim was counted %d times", openFor, each)
+			}
+		})
 	}
 }
 

@@ -27,11 +27,13 @@ type shop struct {
 	buyers  map[string]*buyer
 	indexes map[reservation.Scope][]*buyer // by expiry
 	claimed []*buyer
+	open    map[uint64]bool // the ids of open transactions
+	nextID  uint64
 	group   worker.Group
 
 	obstacle    string // held, observing, or the name of a paused job
 	postgresErr error
-	load        struct{ ids, hashes, records, searched, offsets int }
+	load        struct{ ids, hashes, records, searched, offsets, claims int }
 
 	full    map[string]bool // by SKU
 	counted int             // versions whose orders were counted
@@ -57,7 +59,7 @@ func inShop(t *testing.T, test func(s *shop)) {
 	t.Helper()
 
 	synctest.Test(t, func(t *testing.T) {
-		s := &shop{t: t, ttl: 15 * time.Minute, buyers: map[string]*buyer{}, indexes: map[reservation.Scope][]*buyer{}}
+		s := &shop{t: t, ttl: 15 * time.Minute, buyers: map[string]*buyer{}, indexes: map[reservation.Scope][]*buyer{}, open: map[uint64]bool{}}
 		s.policy = reservation.DefaultPolicy()
 		actor := &worker.Actor{Effects: s, Observe: func(context.Context) bool { return s.obstacle == observing }}
 		walk := &earlyrecovery.Walk{
@@ -111,9 +113,19 @@ func (s *shop) stall(messages int) (queued []*buyer) {
 	return queued
 }
 
+// begin opens a transaction that has written something.
+func (s *shop) begin() (end func()) {
+	id := s.nextID
+	s.nextID++
+	s.open[id] = true
+
+	return func() { delete(s.open, id) }
+}
+
 func (s *shop) commit(b *buyer, outcome reservation.Outcome, insertedAt time.Time) *buyer {
 	b.claim = &reservation.Claim{Outcome: outcome, Version: -1, Bucket: -1, ClaimedAt: insertedAt}
 	s.claimed = append(s.claimed, b)
+	s.nextID++
 
 	return b
 }
@@ -163,9 +175,8 @@ func (s *shop) Held(context.Context) (map[reservation.Scope]bool, error) {
 	return scopes, nil
 }
 
-func (*shop) ServerTime(context.Context) (time.Time, error) { return time.Now(), nil }
-func (*shop) GroupOf(string) int                            { return 0 }
-func (*shop) Refusals(string) int64                         { return 0 }
+func (*shop) GroupOf(string) int    { return 0 }
+func (*shop) Refusals(string) int64 { return 0 }
 
 func (*shop) Check(_ context.Context, scopes []reservation.Scope) (worker.Workable, error) {
 	return worker.Workable{Scopes: scopes}, nil
@@ -226,12 +237,22 @@ func (s *shop) Records(_ context.Context, ids []string) (map[string]reservation.
 	return records, s.postgresErr
 }
 
+func (s *shop) Transactions(context.Context) (worker.Transactions, error) {
+	now := worker.Transactions{At: time.Now(), Oldest: s.nextID, Next: s.nextID}
+	for id := range s.open {
+		now.Oldest = min(now.Oldest, id)
+	}
+
+	return now, nil
+}
+
 func (s *shop) CountAnswers(_ context.Context, since time.Time, _ int) (map[worker.ClaimSecond]int, error) {
 	counts := map[worker.ClaimSecond]int{}
 
 	for _, b := range s.claimed {
 		if !b.claim.ClaimedAt.Before(since) {
 			counts[b.second()]++
+			s.load.claims++
 		}
 	}
 

@@ -32,6 +32,16 @@ var (
 	})
 )
 
+// Transactions needs no privilege, unlike the start times in pg_stat_activity.
+func (s *Store) Transactions(ctx context.Context) (t worker.Transactions, err error) {
+	// A snapshot's xmax would not do: it only follows the newest transaction that has ended.
+	err = s.pool.QueryRow(ctx, `
+		SELECT statement_timestamp(), oldest::text::bigint, oldest::text::bigint + age(oldest::xid)
+		FROM pg_snapshot_xmin(pg_current_snapshot()) AS oldest`).Scan(&t.At, &t.Oldest, &t.Next)
+
+	return t, failed("ask which transactions are open", err)
+}
+
 // CountAnswers counts the ORDER and REJECTED claims of each second, among the newest limit of each outcome.
 func (s *Store) CountAnswers(ctx context.Context, since time.Time, limit int) (map[worker.ClaimSecond]int, error) {
 	type counted struct {

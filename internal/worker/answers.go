@@ -1,6 +1,10 @@
 package worker
 
-import "github.com/seckill/reconciler/reservation"
+import (
+	"time"
+
+	"github.com/seckill/reconciler/reservation"
+)
 
 // A ClaimSecond names the claims of one outcome that were inserted in one second of PostgreSQL's clock.
 type ClaimSecond struct {
@@ -17,3 +21,10 @@ type Answer struct {
 
 // A SKUBuyer is a user who buys a SKU.
 type SKUBuyer struct{ SKUID, UserID string }
+
+// Transactions describes PostgreSQL's writing transactions at one moment, by their ids.
+type Transactions struct {
+	At     time.Time // on PostgreSQL's clock
+	Oldest uint64    // all with a smaller id have ended
+	Next   uint64    // none with this id or a greater one has written yet
+}
