@@ -132,7 +132,7 @@ func (s Registry) OnceLost(ctx context.Context) ([]RegisteredScope, error) {
 	// LIMIT forces one lookup for each live bucket. A join would read the tasks of all past sales.
 	return collect(ctx, s, "list the rebuilt buckets", scanScope, `
 		SELECT `+scopeColumns+` FROM `+scopesWithVersions+`
-		WHERE s.retention_until > statement_timestamp() AND (
+		WHERE s.retention_until > statement_timestamp() AND EXISTS (SELECT FROM seckill.manual_task WHERE kind = $1) AND (
 			SELECT true FROM seckill.manual_task AS t WHERE t.kind = $1
 			AND t.scope = format('a:%s:s:%s:v:%s:b:%s', s.activity_id, s.sku_id, s.activity_version, s.bucket_id) COLLATE "default" LIMIT 1)`,
 		reservation.TaskConfigMissing)

@@ -10,11 +10,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
-	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
@@ -252,13 +250,12 @@ func (al *Allocator) inNoOtherBucket(ctx context.Context, lacking []reservation.
 
 // Serve gives the noted orders of the versions the units that are available, and counts the orders that got one.
 func (al *Allocator) Serve(ctx context.Context, versions []reservation.VersionID) (served int, _ error) {
-	owed, err := al.postgres.Owed(ctx, versions)
-	maps.DeleteFunc(owed, func(_ reservation.VersionID, o pgstore.Owed) bool { return len(o.Orders) == 0 })
-	if err != nil || len(owed) == 0 {
+	awaited, err := al.postgres.VersionsWithWaitingOrders(ctx)
+	versions = slices.DeleteFunc(awaited, func(v reservation.VersionID) bool { return !slices.Contains(versions, v) })
+	if err != nil || len(versions) == 0 {
 		return 0, err
 	}
 
-	versions = slices.Collect(maps.Keys(owed))
 	queues, err := al.readQueues(ctx, versions)
 	if err != nil {
 		return 0, err
