@@ -91,7 +91,7 @@ func (d *Daemon) reapplyLostChanges(ctx context.Context, watch *reconcilerun.Fai
 	runner := reconcilerun.NewRunner(d.Postgres, d.cfg, holder(), d.log)
 	runner.Reconciler = d.Services.Repairer.Reconciler(d.LogChanges(d.Redis), d.allocatorOn(d.Services))
 
-	reconcilerun.RetryAfterFailover(ctx, d.Redis, nodes, func() error {
+	reconcilerun.RetryAfterFailover(ctx, func() error {
 		lost, err := watch.LostChanges(ctx, nodes)
 		if err != nil || len(lost) == 0 {
 			return err

@@ -72,7 +72,7 @@ var changes = map[string]func(context.Context, *redisstore.Store, reservation.Sc
 var (
 	reads = []string{
 		"AcceptsGatewayReports", "GatewayReports",
-		"AddressesOf", "FindNodes", "IdentifyNodes", "OnNodes",
+		"FindNodes", "IdentifyNodes", "OnNodes",
 		"AnyMemberKey", "Backlogs", "Disturbed", "Due", "Occupied", "WithMembers", "CurrentVersion", "KnownCurrentVersions", "RefusedWrites", "EachHash", "EachResult", "EachReleased", "ExpiryPages", "FindRequests", "LabelledAdjustments", "Held", "Immortal", "IndexPages", "KeySizes", "UserKeys",
 		"Clocks", "MemberStates", "Members", "MissingFields", "NamedPages", "NodeOf", "Nodes", "Now", "OwnResults", "Pages", "ReadTransfers", "Requests", "RequestsIn", "ResultPages",
 		"Results", "ScannedStates", "ScopeKeys", "SavedIdentity", "Snapshots", "SnapshotsWithStates", "SnapshotsWithin", "StockText", "Stocks", "ReadDamaged", "TryScripts", "Unregistered", "Records", "AccountForReleases", "AnyAccepted", "Buckets", "HeldVersions", "Keys", "Metas", "ReleaseTraces", "EachReleasing", "OtherVersions", "OwnerChanges", "ScanVersions", "ShardSizes", "ShardSizesOfAll",

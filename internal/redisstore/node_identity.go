@@ -155,19 +155,6 @@ func TimedOut(err error) bool {
 	return ok && failure.Timeout()
 }
 
-// AddressesOf returns the last known address of each node's master.
-func (s *Store) AddressesOf(ctx context.Context, nodes NodeIdentities) map[int64]string {
-	bound, cancel := s.bound(ctx)
-	defer cancel()
-
-	addresses := map[int64]string{}
-	for node := range nodes {
-		addresses[node] = s.NodeOf(bound, trialScope(node))
-	}
-
-	return addresses
-}
-
 // OnNodes reports whether one of the nodes may hold the scope. Behind a proxy, any may.
 func (s *Store) OnNodes(ctx context.Context, scope reservation.Scope, nodes NodeIdentities) bool {
 	for node := range nodes {

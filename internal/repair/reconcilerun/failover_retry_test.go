@@ -16,17 +16,6 @@ import (
 	"github.com/seckill/reconciler/internal/repair/reconcilerun"
 )
 
-// movingPool leads to the master "old", and after movesAt to the master "new".
-type movingPool struct{ movesAt time.Time }
-
-func (p movingPool) AddressesOf(context.Context, redisstore.NodeIdentities) map[int64]string {
-	if time.Now().After(p.movesAt) {
-		return map[int64]string{0: "new"}
-	}
-
-	return map[int64]string{0: "old"}
-}
-
 // replyError is an error that a server has sent.
 type replyError string
 
@@ -34,32 +23,28 @@ func (r replyError) Error() string { return string(r) }
 func (replyError) RedisError()     {}
 
 func TestOnlyAnAttemptThatCanSucceedIsRepeated(t *testing.T) {
-	const (
-		soon  = 10 * time.Millisecond
-		never = time.Hour
-	)
+	refused := syscall.ECONNREFUSED
+	hung := os.ErrDeadlineExceeded
 
 	for name, c := range map[string]struct {
-		movesAfter time.Duration
-		failures   map[string]error // by master
-		attempts   int
+		results  [3]error
+		attempts int
 	}{
-		"a healthy master":           {never, nil, 1},
-		"a dead master":              {never, map[string]error{"old": syscall.ECONNREFUSED}, 3},
-		"a dead master is replaced":  {soon, map[string]error{"old": syscall.ECONNREFUSED}, 2},
-		"a hung master":              {never, map[string]error{"old": os.ErrDeadlineExceeded}, 1},
-		"a hung master is replaced":  {soon, map[string]error{"old": context.DeadlineExceeded}, 2},
-		"its successor hangs too":    {soon, map[string]error{"old": os.ErrDeadlineExceeded, "new": os.ErrDeadlineExceeded}, 2},
-		"a login lacks a permission": {soon, map[string]error{"old": replyError("NOPERM no permissions")}, 1},
+		"a healthy master":           {[3]error{}, 1},
+		"a dead master":              {[3]error{refused, refused, refused}, 3},
+		"a dead master is replaced":  {[3]error{refused}, 2},
+		"a hung master":              {[3]error{hung, hung, hung}, 2},
+		"a hung master is replaced":  {[3]error{context.DeadlineExceeded}, 2},
+		"its successor is starting":  {[3]error{hung, refused}, 3},
+		"a login lacks a permission": {[3]error{replyError("NOPERM no permissions")}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				pool := movingPool{time.Now().Add(c.movesAfter)}
 				attempts := 0
 
-				reconcilerun.RetryAfterFailover(t.Context(), pool, nil, func() error {
+				reconcilerun.RetryAfterFailover(t.Context(), func() error {
 					attempts++
-					if err := c.failures[pool.AddressesOf(t.Context(), nil)[0]]; err != nil {
+					if err := c.results[attempts-1]; err != nil {
 						return fmt.Errorf("ask Redis: %w", err)
 					}
 
@@ -74,7 +59,7 @@ func TestOnlyAnAttemptThatCanSucceedIsRepeated(t *testing.T) {
 	}
 }
 
-func TestAHungRedisIsAskedOnce(t *testing.T) {
+func TestAHungRedisIsAskedOnlyTwice(t *testing.T) {
 	t.Parallel()
 
 	proxy, err := faultproxy.Start(stacktest.Shared(t).Redis().Addr())
@@ -89,14 +74,14 @@ func TestAHungRedisIsAskedOnce(t *testing.T) {
 	nodes := redisstore.NodeIdentities{0: "any"}
 	attempts := 0
 
-	reconcilerun.RetryAfterFailover(t.Context(), store, nodes, func() error {
+	reconcilerun.RetryAfterFailover(t.Context(), func() error {
 		attempts++
 		_, err = store.IdentifyNodes(t.Context(), nodes)
 
 		return err
 	})
 
-	if attempts != 1 || err == nil {
+	if attempts != 2 || err == nil {
 		t.Errorf("%d attempts, of which the last ends with %v", attempts, err)
 	}
 }

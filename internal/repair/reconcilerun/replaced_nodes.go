@@ -91,7 +91,7 @@ func (r *Runner) replacedNodes(ctx context.Context, q Request) redisstore.NodeId
 func (r *Runner) identify(ctx context.Context, nodes redisstore.NodeIdentities) redisstore.NodeIdentities {
 	now := redisstore.NodeIdentities{}
 
-	RetryAfterFailover(ctx, r.Redis, nodes, func() error {
+	RetryAfterFailover(ctx, func() error {
 		answered, err := r.Redis.IdentifyNodes(ctx, nodes)
 		maps.Copy(now, answered)
 
