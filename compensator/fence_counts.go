@@ -87,8 +87,9 @@ func (g *FenceGate) estimateBudgets(
 		return nil, nil, false
 	}
 
+	// The period ends when PostgreSQL runs the count. After a long wait, it would begin too late.
 	newest, err := g.Claims.ReleaseUse(ctx, scopes, period)
-	if err != nil {
+	if err != nil || time.Since(began) > countOverlap/2 {
 		return nil, nil, false
 	}
 

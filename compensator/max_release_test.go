@@ -18,6 +18,7 @@ type massRelease struct {
 	counts int // how often the fences of the whole window were counted
 
 	fences map[time.Time]int64 // by when they were made
+	stall  time.Duration       // before each count
 	read   int64               // claims that all counts have read
 }
 
@@ -31,6 +32,8 @@ func newMassRelease() *massRelease {
 }
 
 func (m *massRelease) ReleaseUse(ctx context.Context, scopes []reservation.Scope, window time.Duration) (map[reservation.Scope]ReleaseUse, error) {
+	time.Sleep(m.stall)
+
 	if window == m.gate.Max.Window {
 		m.counts++
 		m.read += m.use[scopeA].Fenced
@@ -102,6 +105,24 @@ func TestASlowReleaseCountsOnlyNewFencesAndStopsAtTheLimit(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestAStalledCountMissesNoFence(t *testing.T) {
+	for _, stall := range []time.Duration{time.Second, 4 * time.Second, 8 * time.Second, time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newMassRelease()
+			m.released(10_000)
+			m.page(t.Context())
+
+			m.released(39_700) // the rest of the budget
+			time.Sleep(creditTime + time.Second)
+
+			m.stall = stall
+			if n := m.page(t.Context()); n != 0 {
+				t.Errorf("after a stall of %v, %d were fenced beyond the limit", stall, n)
+			}
+		})
 	}
 }
 
