@@ -12,7 +12,7 @@ const (
 	// fewMessages are cheap to search for. That is also quicker than waiting for the offsets, which a consumer commits only every few seconds.
 	fewMessages = 256
 
-	// maxOvertaken leaves room for a consumer that works on many queues side by side. With more overtaken buyers, one of its
+	// maxOvertaken leaves room for a consumer that works on many queues side by side. With more overtaken buyers in its group, one of its
 	// queues has a backlog of its own.
 	maxOvertaken = 4 * fewMessages
 
@@ -50,7 +50,7 @@ func (b *backlogs) progressOf(ctx context.Context, consumers Consumers, activiti
 			all[activity] = progress{beforeMS: math.MaxInt64}
 		default:
 			group := consumers.GroupOf(activity)
-			all[activity] = progress{beforeMS: b.backlogStart(ctx, consumers, group, groups[group]), overtaken: w.overtaken <= maxOvertaken}
+			all[activity] = progress{beforeMS: b.backlogStart(ctx, consumers, group, groups[group]), overtaken: groups[group].overtaken <= maxOvertaken}
 		}
 	}
 
@@ -68,6 +68,7 @@ func sumByGroup(consumers Consumers, activities map[string]*waiting) map[int]wai
 		group := consumers.GroupOf(activity)
 		sum := sums[group]
 		sum.buyers += w.buyers
+		sum.overtaken += w.overtaken
 
 		if w.answeredAt.After(sum.answeredAt) {
 			sum.answeredAt = w.answeredAt
