@@ -75,12 +75,6 @@ const servesAllVersions = `bool_and(` + viewFollowsRegistry + ` AND e.activity_v
 // rowsOfActivities reads the rows of the versions' activities. One with a NULL SKU or number counts as missing. So does one
 // without a version, unless it serves all: it then stands under -1.
 func (v stockView) rowsOfActivities(ctx context.Context, db querier, versions []reservation.VersionID) ([]shownRow, error) {
-	activities := make([]string, len(versions))
-	for i, id := range versions {
-		activities[i] = id.ActivityID
-	}
-	slices.Sort(activities)
-
 	scan := func(row pgx.CollectableRow) (r shownRow, err error) {
 		err = row.Scan(&r.ShownUnder.ActivityID, &r.ShownUnder.SKUID, &r.ShownUnder.Version, &r.servesAllVersions, &r.Free)
 		return r, err
@@ -91,5 +85,15 @@ func (v stockView) rowsOfActivities(ctx context.Context, db querier, versions []
 			SELECT activity_id, sku_id, activity_version::bigint AS version, `+servesAllVersions+` AS serves_all, free
 			FROM `+v.where(v.activity.equalsAny("$1::text[]"))+` AS e
 			WHERE (sku_id, free) IS NOT NULL) AS shown
-		WHERE version IS NOT NULL OR serves_all GROUP BY 1, 2, 3, 4`, slices.Compact(activities))
+		WHERE version IS NOT NULL OR serves_all GROUP BY 1, 2, 3, 4`, activitiesOf(versions))
+}
+
+func activitiesOf(versions []reservation.VersionID) []string {
+	activities := make([]string, len(versions))
+	for i, id := range versions {
+		activities[i] = id.ActivityID
+	}
+	slices.Sort(activities)
+
+	return slices.Compact(activities)
 }

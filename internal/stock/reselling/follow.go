@@ -56,7 +56,7 @@ func (s *sweep) reviewStocks(ctx context.Context, versions []*version) error {
 	before := withoutExpired(s.reviews)
 	s.reviews = map[reservation.VersionID]review{}
 
-	stocks, err := s.postgres.Stocks(ctx, idsOfVersions(versions))
+	stocks, err := s.stocks.Stocks(ctx, s.postgres, idsOfVersions(versions))
 	if err != nil {
 		return err
 	}

@@ -54,6 +54,7 @@ type Reseller struct {
 	gaps           map[reservation.VersionID]ledger.Gaps // of the versions that have a move to make
 	suspectSince   map[reservation.VersionID]time.Time   // see [sweep.holdSuspect]
 
+	stocks          pgstore.StockWatch
 	allLevelsReadAt time.Time // see [sweep.findBeyondLevel]
 
 	restUntil time.Time
