@@ -51,8 +51,14 @@ func (s *shop) seed(live int) {
 	s.withoutTrigger(func() { s.seedOrders(live) })
 	s.seedRedis()
 	s.storeSaleReports(live - live/8)
+	s.dropWhatADaemonPurges()
 	must(s.db.Exec(s.ctx, `VACUUM ANALYZE`))
 	must(s.db.Exec(s.ctx, `CHECKPOINT`))
+}
+
+// dropWhatADaemonPurges removes the traces of registering two months of sales at once. A daemon deletes them within an hour.
+func (s *shop) dropWhatADaemonPurges() {
+	must(s.db.Exec(s.ctx, `TRUNCATE seckill.registry_change, seckill.quota_share`))
 }
 
 // storeSaleReports does what a daemon would have done as each sale ended. With that work pending, the shop would not be idle.

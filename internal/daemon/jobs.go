@@ -110,7 +110,7 @@ func (d *Daemon) workers() []periodicJob {
 	}
 }
 
-// jobs are the jobs of [JobNames] that no setting switches off, the parts of early recovery's hints, [Restoring] and [FailoverWatch].
+// jobs are the jobs of [JobNames] that no setting switches off, and the auxiliary ones, such as [Restoring] and [FailoverWatch].
 func (d *Daemon) jobs() []schedule.Job {
 	c := d.cfg
 	impacts := func(ctx context.Context) (schedule.Result, error) {
@@ -147,6 +147,7 @@ func (d *Daemon) jobs() []schedule.Job {
 	jobs = append(jobs, d.fullSalesJobs()...)
 	jobs = append(jobs, d.failoverJob())
 	jobs = append(jobs, d.lostVersionsJobs()...)
+	jobs = append(jobs, d.foldingJob())
 
 	detectors := d.detectors()
 	for i, job := range jobs {
@@ -308,6 +309,22 @@ func (d *Daemon) returnOnce(ctx context.Context) JobVerdict {
 // registryChangesKept is long enough for each copy of the registry that is in regular use to have seen a change.
 const registryChangesKept = time.Minute
 
+// foldingJob keeps the log of the registry's changes short. Every pass reads that log, so no pause stops this work.
+func (d *Daemon) foldingJob() schedule.Job {
+	return schedule.Job{
+		Name: JobSales + "/folding", Schedule: "@every 15s", Limit: time.Minute, Auxiliary: true,
+		Run: func(ctx context.Context) (schedule.Result, error) { return nil, d.foldRegistryChanges(ctx) },
+	}
+}
+
+func (d *Daemon) foldRegistryChanges(ctx context.Context) error {
+	if d.dryRun {
+		return nil
+	}
+
+	return d.Postgres.Registry.FoldChanges(ctx, registryChangesKept)
+}
+
 // salesJob keeps the registry in step with the shop's own tool. That part also runs in mode observe.
 func (d *Daemon) salesJob() schedule.Job {
 	return schedule.Job{Name: JobSales, Schedule: "@every 15s", Limit: 2 * time.Minute, Run: yielding(d.keepUpWithSales)}
@@ -325,8 +342,7 @@ func (d *Daemon) keepUpWithSales(ctx context.Context) (schedule.Result, error) {
 		d.log.Info("imported a sale that the shop's own tool has made", "activity", v.ActivityID, "sku", v.SKUID, "version", v.Version)
 	}
 	drainErr := d.noteDrained(ctx)
-	foldErr := d.comparing.Postgres.Registry.FoldChanges(ctx, registryChangesKept)
-	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, versionsErr, completeErr, err, drainErr, foldErr)
+	return schedule.Result{"followed": followed, "imported": len(imported)}, errors.Join(followErr, versionsErr, completeErr, err, drainErr)
 }
 
 // noteDrained writes only the daemon's own records, so it also runs in mode observe.
@@ -352,7 +368,7 @@ func (d *Daemon) completeRebuilt(ctx context.Context) error {
 // salesOnce is listed only if it has changed something. Its failure leaves the verdict to the reconciliation, which meets the same.
 func (d *Daemon) salesOnce(ctx context.Context) []JobVerdict {
 	counts, err := d.keepUpWithSales(ctx)
-	if err != nil {
+	if err = errors.Join(err, d.foldRegistryChanges(ctx)); err != nil {
 		d.log.Warn("cannot look for new or changed sales", "error", err)
 	}
 	if counts["followed"]+counts["imported"] == 0 {

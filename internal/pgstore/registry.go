@@ -301,13 +301,34 @@ func (s Registry) NoteCurrent(ctx context.Context, activityID string, version in
 // CurrentVersions returns each activity's newest version that was noted as current, while its key
 // current_version should exist: until kept after the activity's end.
 func (s Registry) CurrentVersions(ctx context.Context, kept time.Duration) ([]reservation.Version, error) {
+	scopes, err := s.Scopes(ctx, ScopeFilter{Live: true})
+	if err != nil {
+		return nil, err
+	}
+
+	ends := map[string]time.Time{} // by activity
+
+	for i := range scopes {
+		if r := &scopes[i]; !r.CurrentSince.IsZero() && r.EndsAt.After(ends[r.Scope.ActivityID]) {
+			ends[r.Scope.ActivityID] = r.EndsAt
+		}
+	}
+
+	var activities []string
+	var endings []time.Time
+
+	for activity, end := range ends {
+		activities = append(activities, activity)
+		endings = append(endings, end)
+	}
+
 	return collect(ctx, s, "list the current versions", func(row pgx.CollectableRow) (reservation.Version, error) {
 		var v reservation.Version
 		err := row.Scan(&v.ActivityID, &v.Version, &v.EndsAt)
 		return v, err
-	}, `SELECT activity_id, (SELECT max(activity_version) FROM `+newestFirst+` AND n.activity_id = s.activity_id AND n.current_since IS NOT NULL), max(ends_at)
-		FROM `+scopesWithVersions+` WHERE current_since IS NOT NULL AND retention_until > statement_timestamp()
-		GROUP BY activity_id HAVING max(ends_at) + $1 > clock_timestamp() ORDER BY activity_id`, kept)
+	}, `SELECT activity_id, newest, ends_at FROM unnest($2::text[], $3::timestamptz[]) AS s (activity_id, ends_at)
+		CROSS JOIN LATERAL (SELECT max(activity_version) FROM `+newestFirst+` AND n.activity_id = s.activity_id AND n.current_since IS NOT NULL) AS n (newest)
+		WHERE ends_at + $1::interval > clock_timestamp() AND newest IS NOT NULL ORDER BY activity_id`, kept, activities, endings)
 }
 
 // scopeParts are scopes as arrays, for unnest.

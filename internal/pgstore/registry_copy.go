@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/semaphore"
 )
 
@@ -59,12 +60,17 @@ func (c *RegistryCopy) live(ctx context.Context, f ScopeFilter) ([]RegisteredSco
 		return nil, err
 	}
 
-	selected := []RegisteredScope{}
+	var places []int
 
 	for i := range copied {
 		if r := &copied[i]; r.RetentionUntil.After(now) && f.selects(r) {
-			selected = append(selected, *r)
+			places = append(places, i)
 		}
+	}
+
+	selected := make([]RegisteredScope, len(places)) // growing it would copy megabytes
+	for k, i := range places {
+		selected[k] = copied[i]
 	}
 
 	return selected, nil
@@ -107,12 +113,19 @@ func (c *RegistryCopy) read(ctx context.Context, retainedAfter func(serverTime t
 	}
 	defer c.refreshing.Release(1)
 
-	log, err := readChangeLog(ctx, c.pool) // first, so that it is never newer than the rows
-	if err != nil {
-		return nil, time.Time{}, failed(action, err)
-	}
+	var log changeLog
+	var next *CopiedScopes
 
-	next, err := c.refreshed(ctx, log, retainedAfter(log.serverTime))
+	// One transaction means one server. After a switch by name, the pool has connections to two for a while.
+	err := pgx.BeginFunc(ctx, c.pool, func(tx pgx.Tx) (err error) {
+		if log, err = readChangeLog(ctx, tx); err != nil { // first, so that it is never newer than the rows
+			return err
+		}
+
+		next, err = c.last.Load().refreshed(ctx, tx, log, retainedAfter(log.serverTime))
+
+		return err
+	})
 	if err != nil {
 		return nil, time.Time{}, failed(action, err)
 	}
@@ -121,23 +134,22 @@ func (c *RegistryCopy) read(ctx context.Context, retainedAfter func(serverTime t
 	return next, log.serverTime, nil
 }
 
-// refreshed reads only the SKUs that have changed, if the log can tell them.
-func (c *RegistryCopy) refreshed(ctx context.Context, log changeLog, retainedAfter time.Time) (*CopiedScopes, error) {
-	last := c.last.Load()
-	if last.hasExactly(log.revision, retainedAfter) {
-		return last, nil
+// refreshed reads only the SKUs that have changed, if the log can tell them. c may be nil.
+func (c *CopiedScopes) refreshed(ctx context.Context, db querier, log changeLog, retainedAfter time.Time) (*CopiedScopes, error) {
+	if c.hasExactly(log.revision, retainedAfter) {
+		return c, nil
 	}
 
-	before := cmp.Or(last, &CopiedScopes{})
+	before := cmp.Or(c, &CopiedScopes{})
 	next := &CopiedScopes{Generation: before.Generation + 1, log: log, retainedAfter: retainedAfter}
 
 	var err error
 
-	if changed, complete := log.changedSince(before.log); complete && last.reaches(retainedAfter) {
-		next.Scopes, err = c.withChanges(ctx, before.Scopes, changed, retainedAfter)
+	if changed, complete := log.changedSince(before.log); complete && c.reaches(retainedAfter) {
+		next.Scopes, err = c.withChanges(ctx, db, changed, retainedAfter)
 	} else {
 		all := ScopeFilter{RetainedAfter: retainedAfter}
-		next.Scopes, err = query(ctx, c.pool, scanScope, all.sql(), all.args()...)
+		next.Scopes, err = query(ctx, db, scanScope, all.sql(), all.args()...)
 	}
 
 	slices.SortFunc(next.Scopes, byName)
@@ -150,7 +162,7 @@ func (c *RegistryCopy) refreshed(ctx context.Context, log changeLog, retainedAft
 	return next, err
 }
 
-func (c *RegistryCopy) withChanges(ctx context.Context, before []RegisteredScope, changed map[skuID]bool, retainedAfter time.Time) ([]RegisteredScope, error) {
+func (c *CopiedScopes) withChanges(ctx context.Context, db querier, changed map[skuID]bool, retainedAfter time.Time) ([]RegisteredScope, error) {
 	var activities, skus []string
 	for id := range changed {
 		activities = append(activities, id.activity)
@@ -158,15 +170,15 @@ func (c *RegistryCopy) withChanges(ctx context.Context, before []RegisteredScope
 	}
 
 	//nolint:unqueryvet // the subquery names the columns
-	read, err := query(ctx, c.pool, scanScope, `
+	read, err := query(ctx, db, scanScope, `
 		SELECT r.* FROM unnest($1::text[], $2::text[]) AS changed (activity, sku) CROSS JOIN LATERAL (
 			SELECT `+scopeColumns+` FROM `+scopesWithVersions+`
 			WHERE (s.activity_id, s.sku_id) = (changed.activity, changed.sku) AND s.retention_until > $3 OFFSET 0) AS r`,
 		activities, skus, retainedAfter)
 
-	scopes := make([]RegisteredScope, 0, len(before)+len(read))
+	scopes := make([]RegisteredScope, 0, len(c.Scopes)+len(read))
 
-	for _, r := range before {
+	for _, r := range c.Scopes {
 		if !changed[skuID{r.Scope.ActivityID, r.Scope.SKUID}] && r.RetentionUntil.After(retainedAfter) {
 			scopes = append(scopes, r)
 		}

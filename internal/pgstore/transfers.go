@@ -74,6 +74,8 @@ func (s *Store) Versions(ctx context.Context, f transfer.Filter) ([]transfer.Ver
 }
 
 // scopesOfListedVersions is [scopesWithVersions] for the versions in $8 to $10.
+//
+//nolint:unqueryvet // the outer query names the columns
 const scopesOfListedVersions = `unnest($8::text[], $9::text[], $10::bigint[]) AS listed (activity, sku, version) CROSS JOIN LATERAL (
 	SELECT * FROM seckill.scope WHERE (activity_id, sku_id, activity_version) = (listed.activity, listed.sku, listed.version) OFFSET 0) AS s ` + withItsVersion
 

@@ -15,19 +15,23 @@ COMMENT ON TABLE seckill.registry_change IS 'One row for each transaction and SK
 COMMENT ON COLUMN seckill.registry_change.activity_id IS 'NULL in the row that stands for all older ones.';
 
 GRANT SELECT, INSERT, DELETE ON seckill.registry_change TO seckill_daemon, seckill_operator;
+
+-- A login with privileges of its own reads the log if it reads the registry, and shortens the log if it changes the registry.
 -- +goose StatementBegin
 DO $$
 DECLARE
-    reader text;
+    grantee    text;
+    privileges text;
 BEGIN
-    FOR reader IN
-        SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END
+    FOR grantee, privileges IN
+        SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END,
+                        CASE a.privilege_type WHEN 'SELECT' THEN 'SELECT' ELSE 'INSERT, DELETE' END
         FROM (SELECT relacl FROM pg_class WHERE oid = 'seckill.scope'::regclass
               UNION ALL SELECT attacl FROM pg_attribute WHERE attrelid = 'seckill.scope'::regclass) AS rights (acl)
         CROSS JOIN aclexplode(acl) AS a
-        WHERE a.privilege_type = 'SELECT'
+        WHERE a.privilege_type IN ('SELECT', 'UPDATE')
     LOOP
-        EXECUTE 'GRANT SELECT ON seckill.registry_change TO ' || reader;
+        EXECUTE format('GRANT %s ON seckill.registry_change TO %s', privileges, grantee);
     END LOOP;
 END $$;
 -- +goose StatementEnd
