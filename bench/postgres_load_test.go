@@ -10,11 +10,12 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The required bounds on the shared buffers that the daemon reads per second in the large shop. Zero is no bound.
+// The required bounds on the shared buffers that the daemon reads per second in the large shop.
+// Those of a rush leave room for a plan that reads one buffer for each order.
 const (
-	maxIdleBuffers     = 0
-	maxRushBuffers     = 0
-	maxAgedRushBuffers = 0
+	maxIdleBuffers     = 20_000
+	maxRushBuffers     = 35_000
+	maxAgedRushBuffers = 60_000
 )
 
 // statementStatistics are the settings with which PostgreSQL counts each role's buffers, also those of planning.
@@ -121,7 +122,8 @@ func (s *realShop) addPostgresLoad(c loadCase, ofDaemon roleLoad, ofOrders ...ro
 
 	cpu := result{
 		work: workPostgresCPU + c.suffix, unit: "% of a core", value: ofDaemon.percentOfACore, aim: bound{atMost: c.targetPercent},
-		limit: "The periodic jobs read the registry, and count the orders of the sales that are running.",
+		limit: "Quick reconciliation reads the registry and counts the orders of the running sales once a minute. " +
+			"Reselling counts the orders of a SKU in each pass in which its stock row has changed.",
 	}
 	buffers := result{
 		work: "PostgreSQL buffers read by the daemon" + c.suffix, unit: "/s", value: ofDaemon.buffersPerSecond, want: bound{atMost: c.maxBuffers},
