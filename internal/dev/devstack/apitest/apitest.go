@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -129,12 +130,12 @@ func at(node any, keys ...string) any {
 func (d *description) find(method, path string) (pointer string, operation any) {
 	method = strings.ToLower(method)
 	paths, _ := at(d.document, "paths").(map[string]any)
-	for template, item := range paths {
+	for _, template := range slices.Sorted(maps.Keys(paths)) { // a literal segment sorts before a parameter, and takes precedence
 		matches := slices.EqualFunc(strings.Split(template, "/"), strings.Split(path, "/"), func(want, got string) bool {
 			return want == got || strings.HasPrefix(want, "{") && got != ""
 		})
 		if matches {
-			return "#/paths/" + url.PathEscape(strings.ReplaceAll(template, "/", "~1")) + "/" + method, at(item, method)
+			return "#/paths/" + url.PathEscape(strings.ReplaceAll(template, "/", "~1")) + "/" + method, at(paths[template], method)
 		}
 	}
 	return "", nil
