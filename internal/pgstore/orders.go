@@ -15,45 +15,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// FoundOrder is a line of order_evidence.
-type FoundOrder struct {
-	ReservationID string
-	OrderID       string
-	Active        *bool // nil: the view does not say
-	CreatedAt     time.Time
-}
-
-// OrderQuery names the orders of a request or of a user.
-type OrderQuery struct {
-	RequestID, UserID, OrderID string   // set one of them
-	Activities                 []string // nil: of all activities
-	Limit                      int
-}
-
-// FindOrders lists the orders of a request or a user, the latest first. An
-// adopter's view may have no index for it: the statement's time limit bounds it.
-func (s *Store) FindOrders(ctx context.Context, q OrderQuery) ([]FoundOrder, error) {
-	column, value := "request_id", q.RequestID
-	if q.UserID != "" {
-		column, value = "user_id", q.UserID
-	} else if q.OrderID != "" {
-		column, value = "order_id", q.OrderID
-	}
-	if value != storable(value) { // no order can have it, and PostgreSQL would refuse the question
-		return nil, nil
-	}
-	return collect(ctx, s, "look for orders by "+column, func(row pgx.CollectableRow) (FoundOrder, error) {
-		var o FoundOrder
-		var order *string
-		var created *time.Time
-		err := row.Scan(&o.ReservationID, &order, &o.Active, &created)
-		o.OrderID, o.CreatedAt = text(order), moment(created)
-		return o, err
-	}, `SELECT reservation_id, order_id, active, created_at FROM seckill.order_evidence
-		WHERE `+column+` = $1 AND ($2::text[] IS NULL OR activity_id = ANY ($2)) AND reservation_id IS NOT NULL
-		ORDER BY created_at DESC NULLS LAST, reservation_id LIMIT $3`, value, q.Activities, q.Limit)
-}
-
 // Records reads claim and orders of each reservation: see [claims.Read].
 func (s *Store) Records(ctx context.Context, ids []string) (map[string]reservation.Record, error) {
 	records, err := claims.ReadWithEdits(ctx, s.pool, ids)
