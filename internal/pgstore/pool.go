@@ -91,7 +91,11 @@ func (p *Pool) prepareDirect(ctx context.Context, conn *pgx.Conn) error {
 
 // prepareUse runs whenever a direct connection leaves the pool.
 func (p *Pool) prepareUse(ctx context.Context, conn *pgx.Conn) (keep bool, _ error) {
-	if err := p.zone.applyTo(ctx, conn); err != nil {
+	err := p.zone.applyTo(ctx, conn)
+	if err != nil && conn.IsClosed() && ctx.Err() == nil {
+		return false, nil // It broke while it was idle. The caller has sent nothing yet, and gets another connection.
+	}
+	if err != nil {
 		return true, err
 	}
 
