@@ -12,7 +12,7 @@ import (
 func TestIdle(t *testing.T) {
 	defer failOnPanic(t)
 
-	mostlyWaits(t)
+	long(t)
 	const work, unit = "Idle CPU with 1,000 buckets on ", "% of a core"
 	const does = "The daemon's process over one minute, including quick reconciliation. The large shop is seeded meanwhile."
 	single, clustered := idleShop(t, false), idleShop(t, true)
@@ -46,7 +46,7 @@ func idleShop(t *testing.T, clustered bool) *shop {
 func TestClosedSales(t *testing.T) {
 	defer failOnPanic(t)
 
-	mostlyWaits(t)
+	long(t)
 	plain, reselling := closedShop(t), closedShop(t)
 	plain.start()
 	reselling.start(resellingOn)

@@ -52,11 +52,9 @@ func TestLargeShop(t *testing.T) {
 	defer failOnPanic(t)
 
 	long(t)
-	t.Parallel()
 
 	s := newRealShop(t, largeShop, &inLargeShop, statementStatistics...)
 	must(s.db.Exec(s.ctx, `CREATE EXTENSION pg_stat_statements`))
-	waitingTests.Wait()
 
 	s.part("commands", func() { s.measureCommands("") })
 	s.part("trigger", s.measureTrigger)

@@ -121,19 +121,6 @@ func long(t *testing.T) {
 	}
 }
 
-// waitingTests counts the tests that run while the large shop is seeded.
-var waitingTests sync.WaitGroup
-
-// mostlyWaits marks a test that needs much time and little of the machine. It runs while the large shop is seeded.
-func mostlyWaits(t *testing.T) {
-	t.Helper()
-	long(t)
-
-	waitingTests.Add(1)
-	t.Cleanup(waitingTests.Done)
-	t.Parallel()
-}
-
 // medians takes each measurement three times and returns its median. They take turns, so that a busy
 // moment of the machine does not fall on one of them alone.
 func medians(measurements ...func() float64) []float64 { return mediansOf(3, measurements...) }

@@ -12,7 +12,7 @@ import (
 func TestReturns(t *testing.T) {
 	defer failOnPanic(t)
 
-	mostlyWaits(t)
+	long(t)
 	const sold, earlier, timed = 10_000, 30_000, 5
 	s := newShop(t)
 	scope := s.sale(1, sold)
