@@ -14,7 +14,7 @@ func TestIdle(t *testing.T) {
 
 	long(t)
 	const work, unit = "Idle CPU with 1,000 buckets on ", "% of a core"
-	const does = "The daemon's process over one minute, including quick reconciliation. The large shop is seeded meanwhile."
+	const does = "The daemon's process over one minute, including quick reconciliation."
 	single, clustered := idleShop(t, false), idleShop(t, true)
 	pids := []int{single.start(), clustered.start()}
 	percent := shareOfACore(pids...)
