@@ -43,7 +43,10 @@ func TestAnAnswerShowsASecondAfterItsCommit(t *testing.T) {
 }
 
 func TestAClaimIsCountedOnlyWhileATransactionOfItsTimeIsOpen(t *testing.T) {
-	const seconds, perSecond = 60, 20
+	const (
+		seconds   = 60
+		perSecond = 20
+	)
 
 	for _, openFor := range []int{0, 1, 5} {
 		inShop(t, func(s *shop) {

@@ -23,15 +23,21 @@ type OrderQuery struct {
 	Limit                      int
 }
 
+func (q OrderQuery) key() (column, value string) {
+	switch {
+	case q.UserID != "":
+		return "user_id", q.UserID
+	case q.OrderID != "":
+		return "order_id", q.OrderID
+	default:
+		return "request_id", q.RequestID
+	}
+}
+
 // FindOrders lists the orders of a request or a user, the latest first. An
 // adopter's view may have no index for it: the statement's time limit bounds it.
 func (s *Store) FindOrders(ctx context.Context, q OrderQuery) ([]FoundOrder, error) {
-	column, value := "request_id", q.RequestID
-	if q.UserID != "" {
-		column, value = "user_id", q.UserID
-	} else if q.OrderID != "" {
-		column, value = "order_id", q.OrderID
-	}
+	column, value := q.key()
 	if value != storable(value) { // no order can have it, and PostgreSQL would refuse the question
 		return nil, nil
 	}

@@ -14,7 +14,11 @@ func TestTheSearchForCancelledOrdersReadsNoActiveOnes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newShop(t)
 
-			const skus, each, cancelled = 100, 200, 2
+			const (
+				skus      = 100
+				each      = 200
+				cancelled = 2
+			)
 
 			s.exec(`ALTER TABLE shop.orders DISABLE TRIGGER USER`)
 			s.exec(`INSERT INTO shop.orders (order_id, reservation_id, request_id, activity_id, sku_id, activity_version, bucket_id, user_id, status)
