@@ -147,7 +147,7 @@ func quantile(values []float64, q float64) float64 {
 func failOnPanic(t *testing.T) {
 	t.Helper()
 
-	if cause := recover(); cause != nil {
+	if cause := recover(); cause != nil { //nolint:revive // its callers defer it
 		t.Errorf("%v\n%s", cause, debug.Stack())
 	}
 }

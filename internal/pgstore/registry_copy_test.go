@@ -234,9 +234,9 @@ func TestTheCopyFiltersLikeTheTables(t *testing.T) {
 
 	for _, f := range []pgstore.ScopeFilter{
 		{},
-		{Selection: reservation.Selection{SKUID: "1"}},
-		{Selection: reservation.Selection{Bucket: new(int64)}},
-		{Selection: reservation.Selection{Version: new(int64(2))}},
+		{SKUID: "1"},
+		{Bucket: new(int64)},
+		{Version: new(int64(2))},
 		{States: []string{reservation.ScopePaused, reservation.ScopeClosed}},
 		{EndsAfter: time.Now()},
 		{RetainedAfter: time.Now().Add(48 * time.Hour)},
