@@ -22,35 +22,45 @@ const fewStocks = 100
 
 // Stocks may combine figures of different moments, so count a version again before you move its stock.
 func (w *StockWatch) Stocks(ctx context.Context, s *Store, versions []reservation.VersionID) (map[reservation.VersionID]VersionStock, error) {
-	const action = "read the quotas and the rows of seckill.stock_evidence"
-
 	if len(versions) <= fewStocks {
 		return s.Stocks(ctx, versions)
 	}
 
-	now, err := readRevision(ctx, s.pool) // first, so that it is never newer than the figures
+	var next StockWatch
+
+	// The revision and the figures must come from one server. After a switch by name, the pool leads to two for a while.
+	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) (err error) {
+		next, err = w.refreshed(ctx, tx, versions)
+
+		return err
+	})
 	if err != nil {
-		return nil, failed(action, err)
+		return nil, failed("read the quotas and the rows of seckill.stock_evidence", err)
+	}
+
+	*w = next
+
+	return next.stocks, nil
+}
+
+func (w *StockWatch) refreshed(ctx context.Context, db querier, versions []reservation.VersionID) (StockWatch, error) {
+	now, err := readRevision(ctx, db) // first, so that it is never newer than the figures
+	if err != nil {
+		return StockWatch{}, err
 	}
 
 	stocks := map[reservation.VersionID]VersionStock{}
 
 	if now.revision == w.revision {
-		if stocks, err = w.withCurrentRows(ctx, s.pool, versions); err != nil {
-			return nil, failed(action, err)
+		if stocks, err = w.withCurrentRows(ctx, db, versions); err != nil {
+			return StockWatch{}, err
 		}
 	}
 
-	others, err := s.Stocks(ctx, slices.DeleteFunc(slices.Clone(versions), func(v reservation.VersionID) bool { return stocks[v].HasRow }))
-	if err != nil {
-		return nil, err
-	}
-
+	others, err := readStocks(ctx, db, slices.DeleteFunc(slices.Clone(versions), func(v reservation.VersionID) bool { return stocks[v].HasRow }))
 	maps.Copy(stocks, others)
-	w.revision = now.revision
-	w.stocks = stocks
 
-	return stocks, nil
+	return StockWatch{now.revision, stocks}, err
 }
 
 // withCurrentRows returns the known versions with their rows as they are now. It leaves out those without a row, and those of a
