@@ -210,6 +210,3 @@ func (s *Store) VersionsWithholding(ctx context.Context, within time.Duration, l
 			ORDER BY (SELECT min(starts_at) FROM seckill.scope WHERE `+sameAsListed+`) DESC, v.place LIMIT $4) AS newest
 		ORDER BY place`, append(versionColumns(slices.Compact(booked)), limit)...)
 }
-
-// sameAsListed selects the rows of the version v of [versionsInOrder].
-const sameAsListed = `(activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version)`

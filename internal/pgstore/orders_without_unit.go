@@ -130,12 +130,11 @@ const OwedAtOnce = 1000
 // Owed lists those of the versions that have such orders or withdrawals. It is one query, and mostly finds nothing.
 func (s *Store) Owed(ctx context.Context, versions []reservation.VersionID) (map[reservation.VersionID]Owed, error) {
 	const action = "look for orders and withdrawals that wait for a unit"
-	const same = `(t.activity_id, t.sku_id, t.activity_version) = (v.activity_id, v.sku_id, v.activity_version)`
 	rows, err := s.pool.Query(ctx, `
 		SELECT v.place, o.bucket_id, o.reservation_id FROM `+versionsInOrder+` CROSS JOIN LATERAL (
-			(SELECT bucket_id, reservation_id FROM seckill.order_without_unit AS t WHERE `+same+` ORDER BY noted_at, reservation_id LIMIT $4)
-			UNION ALL (SELECT bucket_id, '' FROM seckill.stock_supply AS t WHERE `+same+` AND amount < 0 AND booked > 0 LIMIT 1)
-			UNION ALL (SELECT 0, '' FROM seckill.scope_allocation AS t WHERE `+same+` AND bookings > 0)) AS o`,
+			(SELECT bucket_id, reservation_id FROM seckill.order_without_unit AS t WHERE `+sameAsListed+` ORDER BY noted_at, reservation_id LIMIT $4)
+			UNION ALL (SELECT bucket_id, '' FROM seckill.stock_supply AS t WHERE `+sameAsListed+` AND amount < 0 AND booked > 0 LIMIT 1)
+			UNION ALL (SELECT 0, '' FROM seckill.scope_allocation AS t WHERE `+sameAsListed+` AND bookings > 0)) AS o`,
 		append(versionColumns(versions), OwedAtOnce)...)
 	if err != nil {
 		return nil, failed(action, err)

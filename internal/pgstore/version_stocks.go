@@ -21,6 +21,9 @@ const (
 // versionsInOrder is the versions v of [versionColumns], with their place in the list.
 const versionsInOrder = `unnest($1::text[], $2::text[], $3::bigint[]) WITH ORDINALITY AS v (activity_id, sku_id, activity_version, place)`
 
+// sameAsListed selects the rows of the version v of [versionsInOrder].
+const sameAsListed = `(activity_id, sku_id, activity_version) = (v.activity_id, v.sku_id, v.activity_version)`
+
 func versionColumns(versions []reservation.VersionID) []any {
 	activities := make([]string, len(versions))
 	skus := make([]string, len(versions))
