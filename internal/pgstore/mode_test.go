@@ -154,7 +154,7 @@ var free = []string{
 	"EverPaused", "HasClaims", "LockCampaign", "Misspellings", "TimesBefore", "TypedTimes", "PauseScopes", "RollRunning", "NoteRollProgress",
 
 	// The same, for many versions at once and without past sales.
-	"FoldChanges", "NewCopy", "PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
+	"FoldChanges", "NewCopy", "SharedLiveScopes", "PartValues", "RecentScopes", "RegisterVersions", "RetainedSKUs", "ScopesOfAll",
 
 	// Rebuilds, apart from their start.
 	"AwaitRepairLock", "ClaimsOutsideView", "SoldReservations", "HiddenOrders", "EndRebuild", "LockRebuild", "NewestOrderClaims", "OnceLost", "OrderedReservations", "Rebuilding", "RebuildRunning", "RebuiltSince",

@@ -301,7 +301,7 @@ func (s Registry) NoteCurrent(ctx context.Context, activityID string, version in
 // CurrentVersions returns each activity's newest version that was noted as current, while its key
 // current_version should exist: until kept after the activity's end.
 func (s Registry) CurrentVersions(ctx context.Context, kept time.Duration) ([]reservation.Version, error) {
-	scopes, err := s.Scopes(ctx, ScopeFilter{Live: true})
+	scopes, err := s.SharedLiveScopes(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -348,7 +348,7 @@ func splitScopes(scopes []reservation.Scope) scopeParts {
 
 // LiveScopes are the names of the scopes that are not past their retention.
 func (s *Store) LiveScopes(ctx context.Context) ([]reservation.Scope, error) {
-	registered, err := s.Registry.Scopes(ctx, ScopeFilter{Live: true})
+	registered, err := s.Registry.SharedLiveScopes(ctx)
 	return ScopesOf(registered), err
 }
 

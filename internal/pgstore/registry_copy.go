@@ -76,6 +76,18 @@ func (c *RegistryCopy) live(ctx context.Context, f ScopeFilter) ([]RegisteredSco
 	return selected, nil
 }
 
+// SharedLiveScopes lists the live scopes, mostly without copying them. The caller must not change the result.
+func (s Registry) SharedLiveScopes(ctx context.Context) ([]RegisteredScope, error) {
+	scopes, now, err := s.inMemory.liveAndRecent(ctx)
+
+	isOver := func(r RegisteredScope) bool { return !r.RetentionUntil.After(now) }
+	if slices.ContainsFunc(scopes, isOver) {
+		scopes = slices.DeleteFunc(slices.Clone(scopes), isOver)
+	}
+
+	return scopes, err
+}
+
 // liveAndRecent returns the live scopes with some that are just over, and the time that tells them apart. That is the
 // earlier of PostgreSQL's clock and ours. The caller must not change the scopes.
 func (c *RegistryCopy) liveAndRecent(ctx context.Context) (_ []RegisteredScope, now time.Time, _ error) {

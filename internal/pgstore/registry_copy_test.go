@@ -59,7 +59,7 @@ func (w watchedRegistry) mustBeCurrent(after string) (rows int64) {
 	w.t.Helper()
 
 	w.read.rows = 0
-	got, err := w.store.Registry.Scopes(w.t.Context(), pgstore.ScopeFilter{Live: true})
+	got, err := w.store.Registry.SharedLiveScopes(w.t.Context())
 	rows = w.read.rows
 
 	want, wantErr := w.store.Registry.Scopes(w.t.Context(), pgstore.ScopeFilter{RetainedAfter: time.Now()})

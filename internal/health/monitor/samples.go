@@ -68,7 +68,7 @@ type knownScopes struct {
 func (m *Monitor) LiveScopes(ctx context.Context) ([]pgstore.RegisteredScope, time.Time, error) {
 	readAt := time.Now()
 
-	scopes, err := m.stores.Postgres.Registry.Scopes(ctx, pgstore.ScopeFilter{Live: true})
+	scopes, err := m.stores.Postgres.Registry.SharedLiveScopes(ctx)
 	if err == nil {
 		m.known.Store(&knownScopes{scopes, readAt})
 	}
