@@ -38,10 +38,6 @@ func TestMain(m *testing.M) {
 		return
 	}
 
-	// The large shop waits for the other parallel tests, so they must not wait for its turn to end.
-	flag.Parse()
-	check(flag.Set("test.parallel", "8"))
-
 	began := time.Now()
 	failed := m.Run() != 0
 

@@ -146,6 +146,8 @@ func (s *realShop) measureRushLoad(c loadCase, selling reservation.Scope) {
 	// In this time the daemon reads the new sale, and catches up with the orders of its preparation.
 	const warmUp = 5 * time.Second
 
+	s.divideCores() // On shared cores, the load generator falls behind.
+
 	var ofDaemon, ofOrders roleLoad
 
 	bought := s.rush(selling).buyDuring(func() {
