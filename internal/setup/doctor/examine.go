@@ -22,7 +22,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 	report := Report{StartedAt: time.Now().UTC()}
 	var nodes []servicehealth.RedisNode
 	var nodesErr error
-	var scripts, keys, sanityCheckRows []Row
+	var scripts, keys, sales, setUp, sanityCheckRows []Row
 	var postgres servicehealth.Postgres
 	buyerWait := servicehealth.UnknownWait
 	routes := c.RocketMQ.Routed()
@@ -41,17 +41,18 @@ func Examine(ctx context.Context, c config.Config) Report {
 			controlling.Go(func() { buyerWait = longestBuyerWait(ctx, c.Redis, store) })
 			controlling.Go(func() { sanityCheckRows = examineSanityChecks(ctx, c, store) })
 			controlling.Go(func() { gateways.readPostgres(ctx, store, found.Settings.InRecovery) })
+			controlling.Go(func() { keys = examineKeys(ctx, c.Redis, store) })
+			controlling.Go(func() { sales = examineSales(ctx, c, store) })
 			for i, route := range routes {
 				popSeen[i], _, _ = store.Brokers.ConsumerGroup(ctx, route.Topic, route.ConsumerGroup) // PostgreSQL's rows name a failure
 			}
-			keys = examineKeys(ctx, c.Redis, store)
-			keys = slices.Concat(keys, examineSales(ctx, c, store), examineDaemon(ctx, c, store), examineRebuild(ctx, store))
-			keys = append(keys, StockView(found.StockView, c.Returns.Enabled)...)
-			keys = append(keys, examinePurchaseLimits(ctx, store, c.Returns.Enabled)...)
-			keys = append(keys, TimeZone(store.ExamineTimeZone(ctx))...)
+			setUp = slices.Concat(examineDaemon(ctx, c, store), examineRebuild(ctx, store))
+			setUp = append(setUp, StockView(found.StockView, c.Returns.Enabled)...)
+			setUp = append(setUp, examinePurchaseLimits(ctx, store, c.Returns.Enabled)...)
+			setUp = append(setUp, TimeZone(store.ExamineTimeZone(ctx))...)
 			if !found.Settings.InRecovery {
-				keys = append(keys, examineQuota(ctx, store)...)
-				keys = append(keys, Authority(examineAuthority(ctx, c.Redis, store))...)
+				setUp = append(setUp, examineQuota(ctx, store)...)
+				setUp = append(setUp, Authority(examineAuthority(ctx, c.Redis, store))...)
 			}
 		})
 	})
@@ -64,7 +65,7 @@ func Examine(ctx context.Context, c config.Config) Report {
 
 	report.Rows = append(report.Rows, Redis(nodes, time.Now())...)
 	report.Rows = append(report.Rows, scripts...)
-	report.Rows = append(report.Rows, keys...)
+	report.Rows = slices.Concat(report.Rows, keys, sales, setUp)
 	report.Rows = append(report.Rows, Postgres(postgres)...)
 	report.Rows = append(report.Rows, everyRoute(c, messages, postgres, popSeen)...)
 	report.Rows = append(report.Rows, Clocks(nodes, postgres, allBrokers(messages), c.RocketMQ.SweepMargin)...)

@@ -2,14 +2,13 @@ package doctor
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/pgstore"
-	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/stores"
 	"github.com/seckill/reconciler/internal/telemetry/servicehealth"
+	"github.com/seckill/reconciler/reservation"
 )
 
 // longestBuyerWait returns 0 only if no buyer is waiting. It asks Redis unless the daemon has looked lately.
@@ -48,7 +47,5 @@ func mayHaveUndecided(ctx context.Context, c config.Redis, store *pgstore.Store)
 	}
 	defer redis.Close()
 
-	snapshots := redis.Snapshots(ctx, pgstore.ScopesOf(registered))
-
-	return slices.ContainsFunc(snapshots, func(s redisstore.Snapshot) bool { return s.Err != nil || s.Expiry > 0 })
+	return len(redis.Occupied(ctx, reservation.ReservationExpiry, pgstore.ScopesOf(registered))) > 0
 }
