@@ -39,6 +39,9 @@ const (
 // A probe is a TIME command between round trips, and its wait is its delay beyond the recent minimum. Suppose two in a
 // row wait 4 ms. The daemon pauses, and finds that probes still wait 2 ms: the baseline. For the next one or two
 // seconds, the share falls while probes wait over 3 ms, and rises while they wait about as long as in the pause.
+//
+// Delay that comes in spells, as on a host whose cores are full, can still lower the share: a pause in a calm spell
+// finds a low baseline, and the next spell passes for congestion.
 type congestion struct {
 	share, ceiling float64
 	slowedAt       time.Time // when the share last fell
