@@ -107,7 +107,9 @@ func (a Answer) Refused() bool {
 }
 
 func (a Answer) String() string {
-	return fmt.Sprintf("%s %s at %s: %s", a.Heard.Format("15:04:05.000"), a.Call, a.Gateway, a.Code)
+	took := a.Heard.Sub(a.Asked).Round(time.Millisecond)
+
+	return fmt.Sprintf("%s %s at %s: %s after %s", a.Heard.Format("15:04:05.000"), a.Call, a.Gateway, a.Code, took)
 }
 
 // Order is a committed order.
