@@ -142,6 +142,10 @@ func (w *world) planLeftover(l status.Leftover) (units int64, changes map[int64]
 
 func (w *world) changeTotals(skuID string, changes map[int64]int64, sign int64) {
 	for version, by := range changes {
+		if sign*by > 0 { // a roll that moves no units leaves the new version without a row
+			w.exec(`INSERT INTO shop.stock SELECT activity_id, sku_id, $2, 0 FROM shop.stock WHERE sku_id = $1 ON CONFLICT DO NOTHING`, skuID, version)
+		}
+
 		w.exec(`UPDATE shop.stock SET total = total + $3 WHERE sku_id = $1 AND activity_version = $2`, skuID, version, sign*by)
 	}
 }
