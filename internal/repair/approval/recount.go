@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/seckill/reconciler/internal/redisstore"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
@@ -104,8 +105,9 @@ func (e *notRecountableError) Error() string { return e.why.EN }
 
 func notRecountable(why texts.Text) error { return &notRecountableError{why: why} }
 
-// errMoving means that the bucket changed while it was counted.
-var errMoving = notRecountable(texts.Say("recount.moving"))
+// errMoving means that the bucket changed while it was counted. It is made on first use, or every command would begin by
+// parsing the catalogue.
+var errMoving = sync.OnceValue(func() error { return notRecountable(texts.Say("recount.moving")) })
 
 // countTries allows for the last reservations before a pause, which are decided within seconds.
 const countTries = 3
@@ -113,7 +115,7 @@ const countTries = 3
 // countAtRest is [Approver.count], repeated while the bucket changes.
 func (a *Approver) countAtRest(ctx context.Context, scope reservation.Scope) (r Recounting, err error) {
 	for range countTries {
-		if r, err = a.count(ctx, scope); !errors.Is(err, errMoving) {
+		if r, err = a.count(ctx, scope); !errors.Is(err, errMoving()) {
 			break
 		}
 	}
@@ -158,7 +160,7 @@ func (a *Approver) count(ctx context.Context, scope reservation.Scope) (Recounti
 		return r, err
 	}
 	if state != r.State || stock != r.Seen {
-		return r, errMoving
+		return r, errMoving()
 	}
 
 	reserved := r.Held - r.ToBeTaken
@@ -296,12 +298,12 @@ func checkAllocation(books transfer.Books, scope reservation.Scope, initial int6
 // or a finding must be repaired first.
 func (r *Recounting) countHeld(report *reconcile.Report) error {
 	if len(report.Scopes) != 1 || report.Scopes[0].Deviation == nil || report.Scopes[0].Redis == nil {
-		return errMoving
+		return errMoving()
 	}
 
 	row := report.Scopes[0]
 	if !report.Exact(row.Scope) { // orders may change meanwhile: a cancelled one still holds its unit
-		return errMoving
+		return errMoving()
 	}
 	r.Undecided = *row.Redis.ReservationExpiry
 

@@ -146,7 +146,7 @@ func (f *finder) findOtherValues(ctx context.Context, m *Mapping) {
 	m.OtherValuesUnread = source != "" && !f.try(ctx, m.Table.Name, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, sql, slices.Min(lengths), slices.Max(lengths), unsafeName).Scan(&m.Placeholders, &m.SharedColumn)
 	})
-	if value, _ := id.constantDefault(); plainValue.MatchString(value) && !slices.Contains(m.Placeholders, value) {
+	if value, _ := id.constantDefault(); plainValue().MatchString(value) && !slices.Contains(m.Placeholders, value) {
 		m.Placeholders = append(m.Placeholders, value)
 	}
 	m.Placeholders = slices.DeleteFunc(m.Placeholders, func(value string) bool {

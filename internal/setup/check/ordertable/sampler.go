@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -216,12 +217,13 @@ func rowOf(t *Table, texts []*string) row {
 	return r
 }
 
-// Buyers may have chosen the keys of a JSON object, and these end up in SQL.
-var plainKey = regexp.MustCompile(`^[\pL\pN_.:-]{1,64}$`)
+// Buyers may have chosen the keys of a JSON object, and these end up in SQL. The pattern is compiled on first use, like
+// [plainValue], because counted Unicode classes would slow the start of every command.
+var plainKey = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\pN_.:-]{1,64}$`) })
 
 func (r row) addKeys(of Value, object map[string]any, depth int) {
 	for key, value := range object {
-		if !plainKey.MatchString(key) {
+		if !plainKey().MatchString(key) {
 			continue
 		}
 		v := of

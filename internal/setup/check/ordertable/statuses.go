@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -32,7 +33,7 @@ const (
 )
 
 // plainValue keeps addresses and other free text off the screen and out of SQL.
-var plainValue = regexp.MustCompile(`^[\pL\pN_ ./-]{1,40}$`)
+var plainValue = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\pN_ ./-]{1,40}$`) })
 
 // columns are those that could be a status by their type and role.
 func (m *Mapping) columns() (all []*Status) {
@@ -91,7 +92,7 @@ func Complete(ctx context.Context, db Database, counted []*Status) ([]*Status, e
 		return nil
 	})
 	counted = slices.DeleteFunc(counted, func(s *Status) bool {
-		return len(s.Orders) == 0 || len(s.Orders) > mostValues || slices.ContainsFunc(s.values(), func(v string) bool { return !plainValue.MatchString(v) })
+		return len(s.Orders) == 0 || len(s.Orders) > mostValues || slices.ContainsFunc(s.values(), func(v string) bool { return !plainValue().MatchString(v) })
 	})
 	slices.SortStableFunc(counted, func(a, b *Status) int { return cmp.Compare(b.likeliness(), a.likeliness()) })
 	return counted, err
@@ -108,7 +109,7 @@ func (s *Status) addKnownValues(ctx context.Context, tx pgx.Tx) error {
 		}
 	}
 	for _, value := range slices.Concat(column.Labels, common) {
-		if _, met := s.Orders[value]; !met && plainValue.MatchString(value) {
+		if _, met := s.Orders[value]; !met && plainValue().MatchString(value) {
 			s.Orders[value] = 0
 		}
 	}
@@ -191,7 +192,7 @@ func (s *Status) takes(ctx context.Context, db Database, values []string) error 
 		return nil
 	}
 	for _, value := range values {
-		if !plainValue.MatchString(value) {
+		if !plainValue().MatchString(value) {
 			return fmt.Errorf("a value is 1 to 40 letters, digits, blanks and _./-; others need --orders FILE (%s)", s.Name)
 		}
 		if _, met := s.Orders[value]; met || value == valueNull && s.value.Column.Nullable {
