@@ -2,6 +2,7 @@ package figurecheck
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,7 +12,8 @@ func (c *checker) checkSaleReport() {
 	const where = "the sale report"
 	p := c.open("/account?activity=" + c.ActivityID)
 	shown := p.labelled()
-	c.checkUnits(where, shown, c.all)
+	all, skus := c.countsInSaleReport()
+	c.checkUnits(where, shown, all)
 	c.want(where, shown, map[string]int64{"Paid": c.all.paid, "Unpaid": c.all.sold - c.all.paid})
 	if _, known := shown[toldQueued]; known || !c.LostUnstored {
 		c.checkBuyers(where, shown)
@@ -19,13 +21,29 @@ func (c *checker) checkSaleReport() {
 	if c.LostUnstored && !strings.Contains(p.text, "Redis has lost it") {
 		c.failf("%s does not say that Redis has lost a version", where)
 	}
-	if len(c.skus) > 1 {
-		for sku, n := range c.skus {
+	if len(skus) > 1 {
+		for sku, n := range skus {
 			c.checkUnits(where+" of "+sku, p.row(sku), n)
 		}
 	}
 	c.checkTimeline(where, p, shown)
 	c.checkTimeline("the activity page", c.open("/activities/"+c.ActivityID), shown)
+}
+
+func (c *checker) countsInSaleReport() (all count, skus map[string]count) {
+	all = c.all
+	skus = maps.Clone(c.skus)
+
+	for sku, n := range c.skus {
+		if units, lost := c.OnSaleAtLoss[sku]; lost {
+			all.available -= n.available
+			n.available = min(units, n.total-n.sold)
+			all.available += n.available
+			skus[sku] = n
+		}
+	}
+
+	return all, skus
 }
 
 const toldQueued = `Told "queued"`

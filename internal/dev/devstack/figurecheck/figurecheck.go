@@ -26,10 +26,12 @@ type Shop struct {
 	// AddedAgain is, by SKU, the units of a rolled version's cancelled orders that an operator has added to a later one.
 	// Each counts as withdrawn from the old version, and as added.
 	AddedAgain map[string]int64
-	Ended      bool
-	Clicks     []answercheck.Click
-	Refused    int64 // reservations that the shop's consumer refused
-	Forgotten  int64 // reservations that Redis lost. Those without an order or a claim are in no figure
+	// OnSaleAtLoss replaces OnSale in the sale report, for the SKUs that Redis lost after they had drained.
+	OnSaleAtLoss map[string]int64
+	Ended        bool
+	Clicks       []answercheck.Click
+	Refused      int64 // reservations that the shop's consumer refused
+	Forgotten    int64 // reservations that Redis lost. Those without an order or a claim are in no figure
 	// LostUnstored says that Redis lost a rolled version before its sale report could be stored. The report then cannot
 	// know that version's buyers without an order, nor who holds its unsold units, and must say so. The overview
 	// has only lower bounds.

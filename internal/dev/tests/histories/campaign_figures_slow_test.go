@@ -42,6 +42,7 @@ func (c *campaign) judgeFigures() {
 func (c *campaign) shopOf(activityID string) figurecheck.Shop {
 	shop := figurecheck.Shop{DB: c.db, ActivityID: activityID, Opened: map[string]int64{}, OnSale: map[string]int64{}, Clicks: c.front.apps.Clicks()}
 	shop.AddedAgain = c.addedAgain
+	shop.OnSaleAtLoss = c.onSaleAtLoss
 	shop.Ended = c.ended(activityID)
 	shop.LostUnstored = c.lostUnstored[activityID]
 	shop.OverviewMayLag = shop.Ended && time.Since(c.endedAt[activityID]) > time.Hour

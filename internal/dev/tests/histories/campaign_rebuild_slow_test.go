@@ -25,6 +25,12 @@ func (c *campaign) loseBuckets(s step) {
 	if queued := s.number("queued"); queued > 0 {
 		c.crowd(s, int(queued))
 	}
+
+	onSale := map[*article]int64{}
+	for _, a := range c.chosen(s) {
+		onSale[a], _ = c.available(c.current(a))
+	}
+
 	c.deleteBuckets(s)
 
 	activityID := s.option("activity")
@@ -32,6 +38,8 @@ func (c *campaign) loseBuckets(s step) {
 	justRolled := time.Since(c.rolledAt[activityID]) <= storedWithin && c.lacksReportFrom(activityID, lostAt)
 
 	c.pass(c.span(cmp.Or(s.option("after"), "1s")))
+	c.keepForReports(onSale)
+
 	if s.number("interrupted")+s.number("killed") > 0 {
 		c.notef("first attempt: %s", c.attempt(s, c.rebuilding(s)))
 		c.judgeOffers(s)
@@ -52,6 +60,17 @@ func (c *campaign) loseBuckets(s step) {
 	// A report is stored some seconds after its count, so one that was missing at the loss may have arrived whole.
 	if justRolled && c.lacksReportFrom(activityID, lostAt) {
 		c.lostUnstored[activityID] = true
+	}
+}
+
+// keepForReports notes what the reports of drained sales must go on showing. A rebuild frees the units of their
+// cancelled orders, which no buyer could get during the sale (docs/operate/disaster-recovery.md, "Sales that have ended").
+func (c *campaign) keepForReports(onSale map[*article]int64) {
+	for a, units := range onSale {
+		undrained := c.exec(`SELECT FROM seckill.scope WHERE sku_id = $1 AND activity_version = $2 AND drained_at IS NULL`, a.sku, c.current(a).Version)
+		if _, lostBefore := c.onSaleAtLoss[a.sku]; undrained == 0 && !lostBefore {
+			c.onSaleAtLoss[a.sku] = units
+		}
 	}
 }
 

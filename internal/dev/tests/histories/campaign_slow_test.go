@@ -7,6 +7,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -31,6 +32,7 @@ type campaign struct {
 	endedAt        map[string]time.Time // by activity
 	rolledAt       map[string]time.Time // by activity
 	lostUnstored   map[string]bool      // activities that Redis lost right after a roll
+	onSaleAtLoss   map[string]int64     // by SKU, if Redis lost it after it had drained
 	declined       map[*purchase]bool   // by the consumer, permanently
 	rejected       map[*purchase]bool   // those of them that it marked as rejected
 	forgotten      map[*purchase]bool   // lost by Redis, and not restored by a rebuild
@@ -125,7 +127,7 @@ func (d *dice) campaignSteps(sku int) history {
 func playCampaign(d *simulation, h history) {
 	c := &campaign{
 		simulation: d, endedAt: map[string]time.Time{}, rolledAt: map[string]time.Time{}, lostUnstored: map[string]bool{},
-		declined: map[*purchase]bool{}, rejected: map[*purchase]bool{}, forgotten: map[*purchase]bool{},
+		declined: map[*purchase]bool{}, rejected: map[*purchase]bool{}, forgotten: map[*purchase]bool{}, onSaleAtLoss: map[string]int64{},
 	}
 	c.open(h[0])
 	c.openGateways()
@@ -380,9 +382,13 @@ func (c *campaign) restart(s step) {
 // addLeftovers follows the notices, after which every granted unit must be sold or on sale.
 func (c *campaign) addLeftovers() {
 	c.setClocks()
+	before := maps.Clone(c.addedAgain)
 	outcome := c.offerLeftovers(step{"offer"})
 	c.notef("offer: %s", outcome)
 	c.expectf(!failed(outcome), "step: a command fails in a healthy shop: %s", outcome)
+
+	// After an adjustment, the report follows Redis again.
+	maps.DeleteFunc(c.onSaleAtLoss, func(sku string, _ int64) bool { return c.addedAgain[sku] != before[sku] })
 }
 
 func (c *campaign) judgeAtRest() {
