@@ -32,6 +32,7 @@ func TestChangesThatARestartLosesAreReappliedAtOnce(t *testing.T) {
 	t.Parallel()
 
 	hideInfo := func(s *sale) {
+		s.config.Redis.CommandTimeout = stacktest.Patience // the proxy passes a pipeline's commands on one by one
 		s.config.Redis.Addrs = []string{stacktest.RedisProxy(s.t, s.stack.Redis().Addr(), func(command []string, pass func() string) string {
 			if command[0] == "info" {
 				return "-ERR unknown command 'info'\r\n"
