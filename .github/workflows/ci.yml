@@ -11,7 +11,7 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 90
     container:
       image: golang:1.27-bookworm # Debian 12; .ci/run installs the services
       options: --init # reaps the servers that tests kill

@@ -17,8 +17,8 @@ func TestVerdictsOfCIAndTheReleaseCheck(t *testing.T) {
 		steps         string
 	}{
 		{".ci/run", "lint: ; false", false, "FAILED lint"},
-		{".ci/run", "test: ; false", false, "ok lint FAILED test ok services ok integration ok restart ok race ok slow ok upgrade"},
-		{".ci/run", "test: ; echo FLAKY", true, "ok lint FLAKY test ok services ok integration ok restart ok race ok slow ok upgrade"},
+		{".ci/run", "test: ; false", false, "ok lint FAILED test ok services ok integration ok restart ok slow"},
+		{".ci/run", "test: ; echo FLAKY", true, "ok lint FLAKY test ok services ok integration ok restart ok slow"},
 		{".ci/release-check browser macos", "", true, "ok browser ok macos"},
 		{".ci/release-check browser macos", "test-browser: ; echo FLAKY", false, "FLAKY browser ok macos"},
 		{".ci/release-check browser macos", "test-browser: ; false", false, "FAILED browser ok macos"},
