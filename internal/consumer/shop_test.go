@@ -270,11 +270,27 @@ func (s *shop) wantRetried(want []string) {
 	s.t.Helper()
 
 	// A repeat can place the order before the retry is due.
-	stacktest.Await(s.t, "the retries have arrived", func() bool { return len(s.retried()) >= len(want) })
+	stacktest.Eventually(s.t, func() string {
+		if got := s.retried(); len(got) < len(want) {
+			return fmt.Sprintf("only the retries %v have arrived. Delivered and stored, by delay level: %s", got, s.delayQueues())
+		}
+
+		return ""
+	})
 
 	if got := s.retried(); !slices.Equal(got, want) {
 		s.t.Errorf("RocketMQ retried %v, want %v", got, want)
 	}
+}
+
+var delayQueueOffsets = regexp.MustCompile(`"scheduleMessageOffset_\d+":"\d+,\d+"`)
+
+// delayQueues tells a retry that is stuck in the broker from one that never got there.
+func (s *shop) delayQueues() []string {
+	reply, err := s.broker.Do(s.t.Context(), remoting.RequestBrokerRuntimeInfo, nil, nil)
+	must(s.t, err)
+
+	return delayQueueOffsets.FindAllString(string(reply.Body), -1)
 }
 
 // Requests of mqadmin.
