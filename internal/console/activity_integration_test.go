@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/seckill/reconciler/fencer/earlyrecovery"
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/dev/devstack/saletest"
+	"github.com/seckill/reconciler/internal/dev/devstack/stacktest"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/worker"
 	"github.com/seckill/reconciler/migrations"
@@ -30,6 +32,30 @@ func (s *shop) sellUnits(scope reservation.Scope, n int) {
 		p.Reserve(s.t, scripts, time.Hour, reservation.StatusEnqueued, reservation.StatusOrderCreated)
 		if err := p.Sell(s.t.Context(), s.db); err != nil {
 			s.t.Fatal(err)
+		}
+	}
+}
+
+func TestPagesOfferToSellTheUnitsThatWereCancelledAfterTheEnd(t *testing.T) {
+	t.Parallel()
+
+	for _, resells := range []bool{true, false} {
+		s := newShop(t, func(c *config.Config) { c.Returns.Enabled = resells })
+		scope := s.sell(stacktest.Scope(t), 1, 5, 1).Scopes()[0]
+		activity := "/activities/" + scope.ActivityID
+
+		s.sellUnits(scope, 5)
+		s.colleague(activity+"/reschedule", fields{"ends": "now", "force": "true"})
+		s.exec(`SELECT shop.cancel_order(order_id) FROM shop.orders ORDER BY order_id LIMIT 2`)
+
+		if _, err := s.daemon.Step(t.Context(), daemon.JobReconcileQuick); err != nil {
+			t.Fatal(err)
+		}
+
+		for _, path := range []string{"/", activity, versionPath(scope)} {
+			if page := s.browser(changeToken).page(path); strings.Contains(page, "2 units came back to a sale that has ended") != resells {
+				t.Errorf("with reselling %t, %s says:\n%s", resells, path, page)
+			}
 		}
 	}
 }

@@ -98,8 +98,8 @@ func (c *Console) countOrders(ctx context.Context, scopes []pgstore.RegisteredSc
 	return orders
 }
 
-// addFigures gives each row its figures.
-func (c *Console) addFigures(ctx context.Context, rows []*versionRow, from status.Sources, orders orderCounts) {
+// readFigures reads those of every version in from.Scopes.
+func (c *Console) readFigures(ctx context.Context, from status.Sources, orders orderCounts) figures.Table {
 	ctx, cancel := c.withPatience(ctx)
 	defer cancel()
 	store := from.Postgres
@@ -110,11 +110,16 @@ func (c *Console) addFigures(ctx context.Context, rows []*versionRow, from statu
 	if err != nil {
 		c.Log.DebugContext(ctx, "the figures are incomplete", "error", err)
 	}
-	for _, v := range rows {
-		v.Figures, v.Last = table.Version(v.VersionID), table.Last(v.VersionID)
-		if v.CountedAt.IsZero() {
-			v.Uncounted = v.Retired
-		}
+
+	return table
+}
+
+func (v *versionRow) setFigures(table figures.Table) {
+	v.Figures = table.Version(v.VersionID)
+	v.Last = table.Last(v.VersionID)
+
+	if v.CountedAt.IsZero() {
+		v.Uncounted = v.Retired
 	}
 }
 

@@ -60,6 +60,7 @@ func (c *Console) readSales(ctx context.Context, from status.Sources, orders ord
 	}
 	from.Redis, from.Allocator, from.Config = c.Daemon.Redis, c.Daemon.Services.Allocator, c.Daemon.Config()
 	from.Replaced = c.replacedRounds(ctx, from)
+	from.Figures = c.readFigures(ctx, from, orders)
 	judging, cancel := c.withPatience(ctx)
 	defer cancel()
 	h := status.ReadSummary(judging, from)
@@ -81,8 +82,8 @@ func (c *Console) readSales(ctx context.Context, from status.Sources, orders ord
 	for _, v := range rows {
 		v.Status = h.Sales[v.VersionID]
 		v.Task = h.Tasks[v.VersionID]
+		v.setFigures(from.Figures)
 	}
-	c.addFigures(ctx, rows, from, orders)
 	return rows, h
 }
 

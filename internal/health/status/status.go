@@ -108,7 +108,7 @@ func (i *Inspector) Status(ctx context.Context, most int, fallback ...reservatio
 		s.NeverFenced = f.neverFenced
 
 		f.readWithheld(ctx)
-		f.readResellable(ctx)
+		f.readEndedFigures(ctx)
 		f.Replaced = ReadReplacedRounds(ctx, f.Sources)
 		if err := cmp.Or(f.Replaced.Err, f.withheldErr); err != nil {
 			s.Incomplete = append(s.Incomplete, err.Error())

@@ -14,6 +14,7 @@ import (
 	"github.com/seckill/reconciler/internal/pgauthority"
 	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/redisstore"
+	"github.com/seckill/reconciler/internal/report/figures"
 	"github.com/seckill/reconciler/internal/rules/taskkind"
 	"github.com/seckill/reconciler/internal/sales/readiness"
 	"github.com/seckill/reconciler/internal/stock/allocator"
@@ -320,6 +321,7 @@ type Sources struct {
 	PostgresErr, RocketMQErr error // why they do not answer, if the caller has asked
 
 	Replaced ReplacedRounds // only where an operator reads the summary, because it may count orders
+	Figures  figures.Table  // likewise; only the notices about ended sales need them
 
 	// WithNextSale also judges the activities that start within a day, which takes requests to RocketMQ. With Only, it
 	// judges the chosen ones whenever they start.
@@ -359,8 +361,6 @@ type facts struct {
 	withheld       []Withheld
 	withheldErr    error
 	unanswered     []pgstore.ActivityCount // released buyers; only `status` reads them
-
-	resellable map[reservation.VersionID]int64 // see [facts.readResellable]; only `status` reads them
 
 	upcoming     []readiness.Report // the earliest first, and without the services
 	nextSale     *readiness.Report

@@ -25,9 +25,8 @@ type unsoldSale struct {
 	endedAt time.Time
 }
 
-// readResellable estimates the units that cancelled orders hold in the sales that have recently ended. Reselling stops
-// at the end, and puts them back on sale if the sale is extended.
-func (f *facts) readResellable(ctx context.Context) {
+// readEndedFigures estimates the figures of the sales that have recently ended.
+func (f *facts) readEndedFigures(ctx context.Context) {
 	if !f.Config.Returns.Enabled || f.commitsHang() {
 		return
 	}
@@ -53,14 +52,17 @@ func (f *facts) readResellable(ctx context.Context) {
 		}
 	}
 
-	table := f.estimate(ctx, from)
-	f.resellable = map[reservation.VersionID]int64{}
+	f.Figures = f.estimate(ctx, from)
+}
 
-	for _, s := range from.Scopes {
-		if held := table.Version(s.Scope.VersionID()).Units.HeldByCancelled; held > 0 {
-			f.resellable[s.Scope.VersionID()] = int64(held)
-		}
+// resellable is the units that an ended sale's cancelled orders hold. Reselling stops at the end, and puts them back on
+// sale if the sale is extended.
+func (f *facts) resellable(id reservation.VersionID) int64 {
+	if !f.Config.Returns.Enabled {
+		return 0
 	}
+
+	return int64(max(f.Figures.Version(id).Units.HeldByCancelled, 0))
 }
 
 // unsoldNotices reports the units that came back to sales which have ended, one notice per activity. Healthy
@@ -120,7 +122,7 @@ func (f *facts) unsoldSales(buckets []stores.LiveBucket) (sales []unsoldSale) {
 		}
 		id := b.Scope.VersionID()
 		if len(sales) == 0 || sales[len(sales)-1].id != id {
-			sales = append(sales, unsoldSale{id: id, units: f.resellable[id], endedAt: b.EndsAt})
+			sales = append(sales, unsoldSale{id: id, units: f.resellable(id), endedAt: b.EndsAt})
 		}
 		sales[len(sales)-1].units += b.Redis.Available
 		neverReserved[id] += b.Redis.Initial - b.Redis.Purchases()
