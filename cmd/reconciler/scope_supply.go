@@ -169,6 +169,9 @@ func (a *app) confirmedAdjustment(
 		return done, err
 	}
 	s.Confirmed = true
+	if !s.Seen.IsZero() {
+		s.SeenFewer = &done.Fewer
+	}
 
 	return change(ctx, s)
 }
@@ -185,6 +188,8 @@ func printAdjusted(out *result, s sales.Adjustment, done sales.Adjusted, unfinis
 	return out.print(apitypes.OfAdjusted(done, s.DryRun), func() error {
 		switch {
 		case len(rows) > 0:
+		case done.Units == 0 && done.Accepted > 0:
+			return out.line("%s", acceptedShortage(done.Withheld, planned))
 		case done.Units == 0:
 			return out.line("Nothing to do: Redis offers no unit that the shop lacks, and --follow has none to add.")
 		case unfinished:
@@ -198,6 +203,16 @@ func printAdjusted(out *result, s sales.Adjustment, done sales.Adjusted, unfinis
 		}
 		return out.line("\n%s", adjustmentSummary(done, planned))
 	})
+}
+
+// acceptedShortage describes a --follow that finds the missing units withheld already.
+func acceptedShortage(withheld int64, planned bool) string {
+	outcome := "The shortage is accepted"
+	if planned {
+		outcome = "Dry run: nothing was changed. The shortage would be accepted"
+	}
+
+	return fmt.Sprintf("%s, and %d units stay withheld. They go on sale when your stock table has them. To lower the quota, use --withdraw.", outcome, withheld)
 }
 
 func adjustmentSummary(done sales.Adjusted, planned bool) string {

@@ -39,6 +39,12 @@ func TestAdjustmentFollowsTheShop(t *testing.T) {
 	s.run(exitDone, follow+" --dry-run", "would have 4 units, of which 3 are available")
 	s.run(exitDone, follow, "now has 4 units, of which 3 are available")
 	s.run(exitDone, follow, "Nothing to do")
+
+	s.sql(`UPDATE seckill.scope_allocation SET taken_unasked = withheld_level`) // as if the daemon had withheld them
+	s.run(exitDone, follow+" --dry-run", "The shortage would be accepted")
+	s.run(exitDone, follow, "The shortage is accepted", "6 units stay withheld", "use --withdraw")
+	s.run(exitDone, follow, "Nothing to do")
+
 	s.sql(`DELETE FROM shop.stock`)
 	s.run(exitFailed, follow, "seckill.stock_evidence does not show it")
 }

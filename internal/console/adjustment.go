@@ -51,6 +51,10 @@ func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 
+	if data.Request.Units < 0 && (data.Request.DryRun || !data.Caution.IsZero()) {
+		data.Request.SeenFewer = &data.Fewer
+	}
+
 	c.render(w, r, data.failed(err), "supply", &data)
 
 	return nil
@@ -119,6 +123,9 @@ func (c *Console) adjustmentOf(r *http.Request) (d adjustmentData, err error) {
 	s.ID, s.Actor, s.TotalRaised, s.DryRun, s.Reason = r.PostFormValue("id"), actorOf(r), f.flag("total_raised"), f.dryRun(), f.reason()
 	s.Confirmed = f.flag("force")
 	s.Seen = f.seen()
+	if f.text("fewer") != "" && !isAPI(r) {
+		s.SeenFewer = new(f.number("fewer", ""))
+	}
 	d.Plan.Basis = s.Seen // without the current version: a retry belongs to the version that may have been adjusted
 	f.check("id", nil, texts.CheckTyped("id", s.ID))
 	if f.text("bucket") != "" && isAPI(r) { // the page's form would not send it again

@@ -3,12 +3,16 @@
 package console_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/seckill/reconciler/internal/config"
 	"github.com/seckill/reconciler/internal/dev/devstack/faultproxy"
+	"github.com/seckill/reconciler/internal/dev/devstack/stacktest"
 )
 
 func TestStockIsAddedAndWithdrawn(t *testing.T) {
@@ -93,4 +97,48 @@ func TestAnAdjustmentWhoseReplyIsLostIsMadeOnce(t *testing.T) {
 // untilFound returns a statement that blocks until "SELECT FROM rows" finds a row.
 func untilFound(rows string) string {
 	return `DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM ` + rows + `) LOOP PERFORM pg_sleep(0.01), pg_stat_clear_snapshot(); END LOOP; END $$`
+}
+
+// The quota is 200. The shop's table changes between the preview of a withdrawal of 30 and its confirmation.
+func TestAWithdrawalTakesFromBuyersWhatItsPreviewSaid(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		goodsAtPreview, goodsAtConfirmation int
+		says                                []string
+	}{
+		"the shortage ends":      {120, 200, []string{"Not applied", "different number of units", "Available afterwards 170"}},
+		"it shrinks below 30":    {120, 190, []string{"Not applied", "leaves buyers 20 fewer"}},
+		"it grows":               {190, 120, []string{"Not applied", "leaves buyers 0 fewer"}},
+		"it stays above 30":      {120, 100, []string{"Stock adjusted", "Total afterwards 170", "Withheld afterwards 70"}},
+		"the table is unchanged": {190, 190, []string{"Stock adjusted", "Total afterwards 170"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			s := newShop(t, asOperator(t), func(c *config.Config) { c.Returns.Grace = time.Millisecond })
+			stock := func(goods int) {
+				s.exec(fmt.Sprint(`UPDATE shop.stock SET total = `, goods))
+				stacktest.Await(t, "the daemon follows the table", func() bool {
+					s.daemon.Once(t.Context())
+					return s.count(fmt.Sprint(`seckill.scope_allocation WHERE withheld_level = `, 200-goods)) > 0
+				})
+			}
+
+			stock(c.goodsAtPreview)
+
+			v := s.browser(changeToken)
+			preview := v.page(s.versionPath() + "/supply?action=withdraw&units=30")
+			reads(t, preview, "Total afterwards 170")
+
+			stock(c.goodsAtConfirmation)
+
+			page := v.press(preview, "withdraw", "for the evening")
+			reads(t, page, c.says...)
+
+			if c.says[0] == "Not applied" {
+				reads(t, v.press(page, "withdraw", "for the evening"), "Stock adjusted", "Total afterwards 170")
+			}
+		})
+	}
 }

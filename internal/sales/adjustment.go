@@ -24,6 +24,8 @@ type Adjustment struct {
 	Confirmed   bool // a withdrawal may take units that the shop lacks anyway: see [ErrWithdrawsWithheld]
 	DryRun      bool
 	Seen        Basis // see [ActionOptions]
+	// SeenFewer is [Adjusted.Fewer] of the preview, if there was one. The withheld units decide it, and are not in a [Basis].
+	SeenFewer *int64
 }
 
 // Subject is the version whose stock changes.
@@ -42,10 +44,13 @@ type Adjusted struct {
 	Recovered bool  // Redis already had the units, and PostgreSQL had lost their record
 	OwnStock  bool  // the adopter has to lower the total after a withdrawal
 
+	Accepted int64 // the units that the daemon had withheld unasked, and that [Manager.FollowShop] agrees to
+
 	InOtherVersion bool // the earlier call has ended in the version that Rows name
 
 	Warnings []texts.Text // see [Manager.AwaitDurability]
 	Caution  texts.Text   // why a withdrawal needs a confirmation
+	Fewer    int64        // the units that a withdrawal takes from buyers, as opposed to those that the shop lacks anyway
 
 	fromWithheld int64 // the withdrawn units that buckets have yet to hand over from their withheld ones
 }
@@ -101,7 +106,11 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 func (m *Manager) adjust(ctx context.Context, s Adjustment) (Adjusted, error) {
 	result, err := m.planAsSeen(ctx, s)
 	if err == nil && !result.Caution.IsZero() && !s.Confirmed {
-		return Adjusted{Caution: result.Caution}, transfer.RefuseSupplyAs(ErrWithdrawsWithheld, texts.Sentences(texts.Say("supply.unconfirmed"), result.Caution))
+		return Adjusted{Caution: result.Caution, Fewer: result.Fewer}, transfer.RefuseSupplyAs(ErrWithdrawsWithheld, texts.Sentences(texts.Say("supply.unconfirmed"), result.Caution))
+	}
+
+	if err == nil && !result.Repeated && s.SeenFewer != nil && *s.SeenFewer != result.Fewer {
+		return Adjusted{}, &OutdatedError{texts.Say("outdated.lacking")}
 	}
 
 	s.FromWithheld = result.fromWithheld
@@ -213,7 +222,8 @@ func (m *Manager) planNewAdjustment(ctx context.Context, s Adjustment, result Ad
 	if s.Units < 0 {
 		s.FromWithheld = min(-s.Units, count.Withdrawable())
 		result.fromWithheld = s.FromWithheld
-		result.Caution = cautionOfWithdrawal(-s.Units, count)
+		result.Fewer = max(-s.Units-count.Lacking(), 0)
+		result.Caution = cautionOfWithdrawal(-s.Units, result.Fewer, count)
 	}
 
 	if result.Rows, err = m.allocator.As(s.Actor).Filler().Planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
@@ -246,13 +256,13 @@ func (s Adjustment) changeOfRow(count allocator.Count, ownStock bool) int64 {
 // withdrawing 8 leaves buyers all 20, and only 18 would leave them 8 fewer.
 //
 // A shortage that is not withheld yet and equals the withdrawal needs no warning: the operator has lowered the shop's stock first.
-func cautionOfWithdrawal(units int64, count allocator.Count) texts.Text {
+func cautionOfWithdrawal(units, fewer int64, count allocator.Count) texts.Text {
 	lacking := count.Lacking()
 	if lacking == 0 || (count.Withheld <= 0 && lacking == units) {
 		return texts.Text{}
 	}
 
-	return texts.Say("supply.withdraws_withheld", "lacking", lacking, "units", units, "fewer", max(units-lacking, 0), "enough", units+lacking)
+	return texts.Say("supply.withdraws_withheld", "lacking", lacking, "units", units, "fewer", fewer, "enough", units+lacking)
 }
 
 // checkAdjustment refuses what the journal would not take, and an addition that the shop has no goods for.
@@ -283,7 +293,7 @@ func (s Adjustment) matches(rows []transfer.Transfer) error {
 func (s Adjusted) from(b transfer.Books) Adjusted {
 	s.Rows = slices.DeleteFunc(slices.Clone(b.Version.Transfers), func(t transfer.Transfer) bool { return t.RequestID != s.ID })
 	s.Units = transfer.Supplied(s.Rows)
-	s.Outlook = allocator.Outlook{Total: b.Version.Total() - b.Version.Level}
+	s.Outlook = allocator.Outlook{Total: b.Version.Total() - b.Version.Level, Withheld: max(b.Version.Level, 0)}
 	for _, bucket := range b.Buckets {
 		s.Available += max(bucket.Available, 0)
 	}
@@ -340,7 +350,7 @@ func (m *Manager) FollowShop(ctx context.Context, s Adjustment) (Adjusted, error
 		return Adjusted{}, err
 	}
 
-	result := Adjusted{Units: plan.Units(), Outlook: plan.Outlook()}
+	result := Adjusted{Units: plan.Units(), Outlook: plan.Outlook(), Accepted: plan.Seen.Unasked}
 	if s.DryRun {
 		result.Rows, err = plan.Rows(s.Actor, s.Reason)
 		return result, err

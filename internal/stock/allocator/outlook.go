@@ -15,6 +15,9 @@ type Outlook struct {
 	Withheld  int64
 }
 
+// Quota is the version's total as pages and reports show it, with the withheld units.
+func (o Outlook) Quota() int64 { return o.Total + o.Withheld }
+
 // Count is a version's offer with its books, from which outlooks follow.
 type Count struct {
 	stockcount.Offer

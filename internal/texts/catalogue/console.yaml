@@ -361,8 +361,8 @@ chart_sold:
   en: Sold per minute
   zh: 每分钟售出
 chart_sold_note:
-  en: Units ordered in this period, even if cancelled later
-  zh: 此时段内成单的件数，含之后取消的
+  en: Units ordered in this period, even if cancelled later, or taken again by a late payment
+  zh: 此时段内成单的件数，含之后取消的，以及延迟支付再次占用的
 chart_total:
   en: '{units} in total'
   zh: 共 {units}
@@ -2077,6 +2077,9 @@ whole_report:
 withdraw_stock:
   en: Withdraw stock
   zh: 撤回库存
+withheld_after:
+  en: Withheld afterwards
+  zh: 调整后暂扣
 working:
   en: Leader
   zh: 当前守护进程

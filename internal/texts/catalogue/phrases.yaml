@@ -392,8 +392,8 @@ call.worse:
   en: The flash sale needs you.
   zh: 秒杀需要人工处理。
 call.spread:
-  en: 'The incident has spread. Affected buyers or units: {n}. Activities: {activities}.'
-  zh: 影响范围已扩大。受影响的用户或库存数：{n}。涉及活动：{activities}。
+  en: 'The incident has spread. Affected buyers or units: at least {n}. Activity ids: {activities}.'
+  zh: 影响范围已扩大。受影响的用户或库存数：至少 {n}。涉及活动：{activities}。
 call.grown:
   en: 'The incident has grown. Affected buyers or units: {n}.'
   zh: 影响范围已扩大。受影响的用户或库存数：{n}。
@@ -945,14 +945,14 @@ ready.short:
   en: Your stock table has {free} free, and the sale offers {units}
   zh: 库存表中有 {free} 件可用，而本场秒杀要售卖 {units} 件
 ready.short_step:
-  en: Raise your stock, or the last buyers will be rejected. To sell fewer instead, run `reconciler sale supply {flags} --follow --reason "why"`.
-  zh: 请调高库存，否则最后的用户会被拒绝。如果要少卖，请运行 `reconciler sale supply {flags} --follow --reason "理由"`。
+  en: Raise your stock, or the last buyers will be rejected. To sell only what the table has, run `reconciler sale supply {flags} --follow --reason "why"`.
+  zh: 请调高库存，否则最后的用户会被拒绝。如果只卖库存表现有的数量，请运行 `reconciler sale supply {flags} --follow --reason "理由"`。
 ready.withheld:
   en: Your stock table has {free} free, so the daemon keeps {withheld} of the sale's {units} units off sale
   zh: 库存表中只有 {free} 件可用，因此本场秒杀的 {units} 件中有 {withheld} 件被守护进程暂扣
 ready.withheld_step:
-  en: Raise your stock. If the units are not back a minute later, or to sell fewer instead, run `reconciler sale supply {flags} --follow --reason "why"`.
-  zh: 请调高库存。如果一分钟后仍未恢复，或者要少卖，请运行 `reconciler sale supply {flags} --follow --reason "理由"`。
+  en: Raise your stock. If the units are not back a minute later, or to sell only what the table has, run `reconciler sale supply {flags} --follow --reason "why"`.
+  zh: 请调高库存。如果一分钟后仍未恢复，或者只卖库存表现有的数量，请运行 `reconciler sale supply {flags} --follow --reason "理由"`。
 ready.short_planned_step:
   en: Raise your stock or sell fewer, or the last buyers will be rejected.
   zh: 请调高库存或减少售卖数量，否则最后的用户会被拒绝。
