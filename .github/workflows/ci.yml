@@ -18,7 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the upgrade test builds earlier releases
+          fetch-depth: 0 # the readability check compares with an earlier commit
           persist-credentials: false
       - uses: actions/setup-java@v5
         with: {distribution: temurin, java-version: 25}

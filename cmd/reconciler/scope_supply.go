@@ -170,7 +170,7 @@ func (a *app) confirmedAdjustment(
 	}
 	s.Confirmed = true
 	if !s.Seen.IsZero() {
-		s.SeenFewer = &done.Fewer
+		s.SeenReach = &done.ReachesBuyers
 	}
 
 	return change(ctx, s)

@@ -52,7 +52,7 @@ func (c *Console) adjustment(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	if data.Request.Units < 0 && (data.Request.DryRun || !data.Caution.IsZero()) {
-		data.Request.SeenFewer = &data.Fewer
+		data.Request.SeenReach = &data.ReachesBuyers
 	}
 
 	c.render(w, r, data.failed(err), "supply", &data)
@@ -123,8 +123,8 @@ func (c *Console) adjustmentOf(r *http.Request) (d adjustmentData, err error) {
 	s.ID, s.Actor, s.TotalRaised, s.DryRun, s.Reason = r.PostFormValue("id"), actorOf(r), f.flag("total_raised"), f.dryRun(), f.reason()
 	s.Confirmed = f.flag("force")
 	s.Seen = f.seen()
-	if f.text("fewer") != "" && !isAPI(r) {
-		s.SeenFewer = new(f.number("fewer", ""))
+	if f.text("reaches_buyers") != "" && !isAPI(r) {
+		s.SeenReach = new(f.flag("reaches_buyers"))
 	}
 	d.Plan.Basis = s.Seen // without the current version: a retry belongs to the version that may have been adjusted
 	f.check("id", nil, texts.CheckTyped("id", s.ID))

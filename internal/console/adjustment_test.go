@@ -100,18 +100,18 @@ func untilFound(rows string) string {
 }
 
 // The quota is 200. The shop's table changes between the preview of a withdrawal of 30 and its confirmation.
-func TestAWithdrawalTakesFromBuyersWhatItsPreviewSaid(t *testing.T) {
+func TestAWithdrawalReachesBuyersOnlyIfItsPreviewSaidSo(t *testing.T) {
 	t.Parallel()
 
 	for name, c := range map[string]struct {
 		goodsAtPreview, goodsAtConfirmation int
 		says                                []string
 	}{
-		"the shortage ends":      {120, 200, []string{"Not applied", "different number of units", "Available afterwards 170"}},
-		"it shrinks below 30":    {120, 190, []string{"Not applied", "leaves buyers 20 fewer"}},
-		"it grows":               {190, 120, []string{"Not applied", "leaves buyers 0 fewer"}},
-		"it stays above 30":      {120, 100, []string{"Stock adjusted", "Total afterwards 170", "Withheld afterwards 70"}},
-		"the table is unchanged": {190, 190, []string{"Stock adjusted", "Total afterwards 170"}},
+		"the shortage ends":   {120, 200, []string{"Not applied", "different effect on buyers", "Available afterwards 170"}},
+		"it shrinks below 30": {120, 190, []string{"Not applied", "leaves buyers 20 fewer"}},
+		"it grows beyond 30":  {190, 120, []string{"Not applied", "leaves buyers 0 fewer"}},
+		"it stays above 30":   {120, 100, []string{"Stock adjusted", "Total afterwards 170", "Withheld afterwards 70"}},
+		"it stays below 30":   {190, 180, []string{"Stock adjusted", "Available afterwards 170"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -24,8 +24,8 @@ type Adjustment struct {
 	Confirmed   bool // a withdrawal may take units that the shop lacks anyway: see [ErrWithdrawsWithheld]
 	DryRun      bool
 	Seen        Basis // see [ActionOptions]
-	// SeenFewer is [Adjusted.Fewer] of the preview, if there was one. The withheld units decide it, and are not in a [Basis].
-	SeenFewer *int64
+	// SeenReach is [Adjusted.ReachesBuyers] of the preview, if there was one. The withheld units decide it, and are not in a [Basis].
+	SeenReach *bool
 }
 
 // Subject is the version whose stock changes.
@@ -50,7 +50,10 @@ type Adjusted struct {
 
 	Warnings []texts.Text // see [Manager.AwaitDurability]
 	Caution  texts.Text   // why a withdrawal needs a confirmation
-	Fewer    int64        // the units that a withdrawal takes from buyers, as opposed to those that the shop lacks anyway
+
+	// ReachesBuyers says that a withdrawal exceeds the units that the shop lacks anyway. Of a quota of 30, withdrawing 18
+	// leaves buyers 12, whether the shop has 20 goods or 25. With 10 goods it does not reach them.
+	ReachesBuyers bool
 
 	fromWithheld int64 // the withdrawn units that buckets have yet to hand over from their withheld ones
 }
@@ -106,11 +109,11 @@ func (m *Manager) Adjustment(ctx context.Context, s Adjustment) (Adjusted, error
 func (m *Manager) adjust(ctx context.Context, s Adjustment) (Adjusted, error) {
 	result, err := m.planAsSeen(ctx, s)
 	if err == nil && !result.Caution.IsZero() && !s.Confirmed {
-		return Adjusted{Caution: result.Caution, Fewer: result.Fewer}, transfer.RefuseSupplyAs(ErrWithdrawsWithheld, texts.Sentences(texts.Say("supply.unconfirmed"), result.Caution))
+		return Adjusted{Caution: result.Caution, ReachesBuyers: result.ReachesBuyers}, transfer.RefuseSupplyAs(ErrWithdrawsWithheld, texts.Sentences(texts.Say("supply.unconfirmed"), result.Caution))
 	}
 
-	if err == nil && !result.Repeated && s.SeenFewer != nil && *s.SeenFewer != result.Fewer {
-		return Adjusted{}, &OutdatedError{texts.Say("outdated.lacking")}
+	if err == nil && !result.Repeated && s.SeenReach != nil && *s.SeenReach != result.ReachesBuyers {
+		return Adjusted{}, &OutdatedError{texts.Say("outdated.reach")}
 	}
 
 	s.FromWithheld = result.fromWithheld
@@ -222,8 +225,8 @@ func (m *Manager) planNewAdjustment(ctx context.Context, s Adjustment, result Ad
 	if s.Units < 0 {
 		s.FromWithheld = min(-s.Units, count.Withdrawable())
 		result.fromWithheld = s.FromWithheld
-		result.Fewer = max(-s.Units-count.Lacking(), 0)
-		result.Caution = cautionOfWithdrawal(-s.Units, result.Fewer, count)
+		result.ReachesBuyers = -s.Units > count.Lacking()
+		result.Caution = cautionOfWithdrawal(-s.Units, count)
 	}
 
 	if result.Rows, err = m.allocator.As(s.Actor).Filler().Planner.ProposeSupply(ctx, books, s.SupplyRequest); err != nil {
@@ -256,13 +259,13 @@ func (s Adjustment) changeOfRow(count allocator.Count, ownStock bool) int64 {
 // withdrawing 8 leaves buyers all 20, and only 18 would leave them 8 fewer.
 //
 // A shortage that is not withheld yet and equals the withdrawal needs no warning: the operator has lowered the shop's stock first.
-func cautionOfWithdrawal(units, fewer int64, count allocator.Count) texts.Text {
+func cautionOfWithdrawal(units int64, count allocator.Count) texts.Text {
 	lacking := count.Lacking()
 	if lacking == 0 || (count.Withheld <= 0 && lacking == units) {
 		return texts.Text{}
 	}
 
-	return texts.Say("supply.withdraws_withheld", "lacking", lacking, "units", units, "fewer", fewer, "enough", units+lacking)
+	return texts.Say("supply.withdraws_withheld", "lacking", lacking, "units", units, "fewer", max(units-lacking, 0), "enough", units+lacking)
 }
 
 // checkAdjustment refuses what the journal would not take, and an addition that the shop has no goods for.

@@ -438,9 +438,9 @@ outdated.skus:
 outdated.stock:
   en: 'The stock was adjusted since that preview.'
   zh: '上次预览之后，库存已被调整。'
-outdated.lacking:
-  en: 'Your stock table has changed, so the withdrawal now takes a different number of units from buyers.'
-  zh: '库存表已变化，本次撤回会让用户可买数量减少的件数与预览不同。'
+outdated.reach:
+  en: 'The withdrawal now has a different effect on buyers.'
+  zh: '本次撤回对用户的影响已与预览不同。'
 outdated.times:
   en: 'The sale was rescheduled.'
   zh: '秒杀时间已被调整。'

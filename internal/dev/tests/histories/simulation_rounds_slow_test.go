@@ -75,13 +75,17 @@ func (d *simulation) judgeNotices(t tally, h summary) {
 		}
 	}
 
-	limit := noticeWithin
-	if d.stands("hang") { // docs/operate/calls.md gives a job 90 seconds
-		limit = tooLong
+	if d.stands("hang") {
+		d.hungAt = time.Now()
 	}
 
 	d.unsaid = d.unsaid.with(unsaid)
 	for why, since := range d.unsaid {
+		limit := noticeWithin
+		if !d.hungAt.Before(since) { // docs/operate/calls.md gives a job 90 seconds
+			limit = tooLong
+		}
+
 		d.expectf(time.Since(since) < limit, "notices: units are off sale without a line in the status: %s; %d are left behind; %s; %v; %q",
 			why, t.leftBehind, t, t.older, notices)
 	}

@@ -45,6 +45,7 @@ type judge struct {
 	taskAt        time.Time             // when a task was last open
 	helpedAt      time.Time             // when a task was last decided, a fault mended, or stock added on advice
 	leftBehindAt  time.Time             // when an earlier version last had units that only an operator can add
+	hungAt        time.Time             // when the jobs last hung
 	refusalAt     time.Time
 	refusingUntil time.Time // so long buyers may be told QUEUED and then be refused
 	behindRedisAt time.Time // when units were last taken or offered behind its back
