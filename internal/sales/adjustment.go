@@ -190,11 +190,15 @@ func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, e
 	if err != nil {
 		return Adjusted{}, err
 	}
+
 	result := Adjusted{ID: s.ID, OwnStock: !reference}.from(books)
-	if result.Repeated = len(result.Rows) > 0; result.Repeated {
+	result.Repeated = len(result.Rows) > 0
+
+	if result.Repeated {
 		result.fromWithheld = s.stillOwed(books)
 		return result, errors.Join(s.matches(result.Rows), books.Check())
 	}
+
 	if s.Units > 0 && books.Difference() > 0 {
 		lost, err := m.allocator.LostAdjustments(ctx, books)
 		if err != nil {
@@ -204,6 +208,7 @@ func (m *Manager) planAdjustment(ctx context.Context, s Adjustment) (Adjusted, e
 			return m.planRecovery(ctx, s, result, books, lost)
 		}
 	}
+
 	return m.planNewAdjustment(ctx, s, result, books)
 }
 
@@ -315,7 +320,8 @@ func (m *Manager) carryOut(ctx context.Context, s Adjustment, result Adjusted) (
 		_, driveErr := m.allocator.As(s.Actor).Filler().Worker.Drive(ctx, transfer.FilterOf(s.Key))
 		books, err := m.allocator.Books(ctx, s.Key)
 		if err == nil {
-			result, err = result.from(books), books.Check()
+			result = result.from(books)
+			err = books.Check()
 		}
 		if err != nil {
 			return result, fmt.Errorf("%w: %w", ErrAdjustmentUnfinished, err)
