@@ -9,8 +9,8 @@ require (
 	// Pinned to a commit: v2.1.2 ignores the configured send timeout and the deadline of a write,
 	// and omits the broker name from send requests.
 	github.com/apache/rocketmq-client-go/v2 v2.1.3-0.20251226070945-2173d070fd1b
-	github.com/chromedp/cdproto v0.162.8
-	github.com/chromedp/chromedp v0.25.0
+	github.com/chromedp/cdproto v0.162.11
+	github.com/chromedp/chromedp v0.25.3
 	github.com/coreos/go-systemd/v22 v22.8.0
 	github.com/creack/pty v1.1.25
 	github.com/exaring/otelpgx v0.14.0
@@ -20,7 +20,7 @@ require (
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/jedib0t/go-pretty/v6 v6.10.0
 	github.com/klauspost/compress v1.21.1
-	github.com/mattn/go-runewidth v0.0.34
+	github.com/mattn/go-runewidth v0.0.35
 	github.com/opencontainers/go-digest v1.0.0
 	github.com/opencontainers/image-spec v1.1.1
 	github.com/pierrec/lz4/v4 v4.2.1
