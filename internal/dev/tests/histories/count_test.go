@@ -78,7 +78,7 @@ func (w *world) count(reconciliation string) []string {
 		}
 	}
 	units := w.goods()
-	c.expectf(units >= w.ledger.granted-w.ledger.maybeWithdrawn && units <= w.ledger.granted+w.ledger.maybeAdded+w.withdrawnUnitsLostTwice(),
+	c.expectf(units >= w.ledger.granted-w.ledger.maybeWithdrawn && units <= w.ledger.granted+w.ledger.maybeAdded+w.ledger.withdrawnWhileWithheld+w.withdrawnUnitsLostTwice(),
 		"L2: the shop has other units than people have granted: it has %d, and the ledger %+v", units, w.ledger)
 	if len(c.excused) == 0 {
 		alarmed := strings.Contains(reconciliation, "drift=") || strings.Contains(reconciliation, "incomplete=")

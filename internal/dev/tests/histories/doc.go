@@ -37,7 +37,7 @@
 // schedule on a simulated clock. An operator follows the advice of the status summary. Every five seconds the test counts keys and
 // tables against a ledger of what operators have put on sale, and judges all that the daemon says by that count.
 //
-// To read the code, begin with the events in day_events_slow_test.go, then day_count_slow_test.go and day_rules_slow_test.go.
+// To read the code, begin with the events in simulation_events_slow_test.go, then simulation_count_slow_test.go and simulation_rules_slow_test.go.
 // Jobs that are due at the same instant run one by one, in an order that the first step's option "order" seeds.
 //
 //	go test ./internal/dev/tests/histories -v -tags slow -run 'TestSlowSimulations/NAME'            plays a file, with its diary

@@ -17,6 +17,8 @@ type ledger struct {
 	// A command that was cut off may or may not be carried out. So the grant may be higher or lower by so many units.
 	maybeAdded, maybeWithdrawn int64
 	unbooked                   []withdrawal // whose completion a restore has undone
+	// withdrawnWhileWithheld may stay in the rows' totals: the shop lacked those units, so a lower total would take them twice.
+	withdrawnWhileWithheld int64
 }
 
 // A shelf is one version in the shop's own tables.
@@ -79,12 +81,12 @@ func (c *census) countOffer(version int64, sums books) {
 		return
 	}
 
-	c.expectf(sums.available+sums.idle >= row.free(), "L2: a free unit is not on sale: Redis has %+v, the shop %+v", sums, row)
+	c.expectf(sums.available+sums.idle >= row.free()-c.ledger.withdrawnWhileWithheld, "L2: a free unit is not on sale: Redis has %+v, the shop %+v", sums, row)
 	c.expectf(sums.available-sums.inClosed <= row.free(), "L2: Redis offers more than the shop has: Redis has %+v, the shop %+v", sums, row)
 
 	for _, old := range c.shelves() {
 		if old.Version < version && !c.excusesVersion(old.Version) {
-			c.expectf(old.free() == 0, "L2: a free unit stays in an old row, although the advice was followed: %+v", old)
+			c.expectf(old.free() <= c.ledger.withdrawnWhileWithheld, "L2: a free unit stays in an old row, although the advice was followed: %+v", old)
 		}
 	}
 }
