@@ -33,14 +33,14 @@ func adjustment(w *world, s step, scopes []reservation.Scope) string {
 			}
 		}
 		ownPart(max(request.Units, 0))
-		withheld := w.levelOf(request.Key.Version)
+		withheld := max(w.levelOf(request.Key.Version), 0)
 		done, err := manager(d).Adjustment(ctx, sales.Adjustment{SupplyRequest: request, Confirmed: true, TotalRaised: w.has("table", "own") && w.has("view", "none") && request.Units > 0})
 		ownPart(done.Units - max(request.Units, 0))
 		if !done.Repeated {
 			w.ledger.granted += done.Units
 		}
 		if request.Units < 0 && !done.Repeated && len(done.Rows) > 0 {
-			w.ledger.withdrawnWhileWithheld += min(units, max(withheld, 0))
+			w.ledger.withdrawnWhileWithheld += min(units, withheld)
 		}
 		if err == nil {
 			*maybe -= units
