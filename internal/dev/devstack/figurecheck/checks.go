@@ -118,7 +118,7 @@ func (c *checker) checkActivityPage() {
 	const where = "the activity page"
 	p, all := c.open("/activities/"+c.ActivityID), c.all
 	c.want(where, p.cards, map[string]int64{
-		"Total": all.total, "Sold": all.sold, "Paid": all.paid, "Unpaid": all.sold - all.paid, "Available": all.available, "Undecided": 0,
+		"Total": all.quota(), "Sold": all.sold, "Paid": all.paid, "Unpaid": all.sold - all.paid, "Available": all.available, "Undecided": 0,
 		"Cancelled orders": all.cancelled, "Still holding a unit": all.held(),
 	})
 	if all.sold > 0 { // otherwise there may be no chart
@@ -191,7 +191,9 @@ func (c *checker) checkScopeTables() {
 		where := "sale show of " + name
 		c.want(where, sums[name], map[string]int64{"AVAILABLE": c.OnSale[name], "UNDECIDED": 0})
 		if slices.ContainsFunc(listed.rows, func(row []string) bool { return row[sku] == name && row[version] != listed.rows[0][version] }) {
-			c.want(where, rolled[name], map[string]int64{"TOTAL": n.total, "SOLD": n.sold, "AVAILABLE": n.available})
+			c.want(where, rolled[name], map[string]int64{"TOTAL": n.quota(), "AVAILABLE": n.available})
+			// A simulation's rolls lie in the command's future, so the command takes its count to predate their late payments.
+			c.wantBetween(where, rolled[name], "SOLD", n.sold-n.beyondQuota, n.sold)
 		} else {
 			c.want(where, sums[name], map[string]int64{"TOTAL": n.total, "RESERVED": n.sold + n.held()})
 		}

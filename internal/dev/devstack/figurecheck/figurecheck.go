@@ -26,6 +26,8 @@ type Shop struct {
 	// AddedAgain is, by SKU, the units of a rolled version's cancelled orders that an operator has added to a later one.
 	// Each counts as withdrawn from the old version, and as added.
 	AddedAgain map[string]int64
+	// PaidBeyondQuota is, by SKU, the goods that have gone to late payments, and that nobody has added to the quota.
+	PaidBeyondQuota map[string]int64
 	// OnSaleAtLoss replaces OnSale in the sale report, for the SKUs that Redis lost after they had drained.
 	OnSaleAtLoss map[string]int64
 	Ended        bool
@@ -50,11 +52,14 @@ type Product struct {
 
 // count is the truth about a SKU, or about all of them.
 type count struct {
-	opened, total, sold, paid, cancelled, available, addedAgain int64
+	opened, total, sold, paid, cancelled, available, addedAgain, beyondQuota int64
 }
 
 // added is the units that operators have added.
-func (c count) added() int64 { return c.total - c.opened + c.addedAgain }
+func (c count) added() int64 { return c.quota() - c.opened + c.addedAgain }
+
+// quota is the total that every page but the sale report shows.
+func (c count) quota() int64 { return c.total - c.beyondQuota }
 
 // held is the units of cancelled orders that nobody can buy.
 func (c count) held() int64 { return c.total - c.sold - c.available }
@@ -116,9 +121,13 @@ func (c *checker) countShop(ctx context.Context) error {
 			n.available = min(n.available, n.total-n.sold)
 		}
 		n.addedAgain = c.AddedAgain[sku]
+		n.beyondQuota = c.PaidBeyondQuota[sku]
 		a := c.all
 		c.skus[sku] = n
-		c.all = count{a.opened + n.opened, a.total + n.total, a.sold + n.sold, a.paid + n.paid, a.cancelled + n.cancelled, a.available + n.available, a.addedAgain + n.addedAgain}
+		c.all = count{
+			a.opened + n.opened, a.total + n.total, a.sold + n.sold, a.paid + n.paid, a.cancelled + n.cancelled,
+			a.available + n.available, a.addedAgain + n.addedAgain, a.beyondQuota + n.beyondQuota,
+		}
 		return nil
 	})
 	if err != nil {

@@ -42,6 +42,7 @@ func (c *campaign) judgeFigures() {
 func (c *campaign) shopOf(activityID string) figurecheck.Shop {
 	shop := figurecheck.Shop{DB: c.db, ActivityID: activityID, Opened: map[string]int64{}, OnSale: map[string]int64{}, Clicks: c.front.apps.Clicks()}
 	shop.AddedAgain = c.addedAgain
+	shop.PaidBeyondQuota = map[string]int64{}
 	shop.OnSaleAtLoss = c.onSaleAtLoss
 	shop.Ended = c.ended(activityID)
 	shop.LostUnstored = c.lostUnstored[activityID]
@@ -49,6 +50,7 @@ func (c *campaign) shopOf(activityID string) figurecheck.Shop {
 
 	for _, a := range c.chosen(stepf("count activity=%s", activityID)) {
 		shop.Opened[a.sku] = a.opened
+		shop.PaidBeyondQuota[a.sku] = a.notAdded
 		shop.OnSale[a.sku], _ = c.available(c.current(a))
 	}
 

@@ -137,7 +137,9 @@ func (c *campaign) payLateWithMovedUnit(a *article) {
 	old.Version--
 	undo := c.moveBack(old)
 	paid := column[bool](c.world, `SELECT shop.pay_order(min(order_id)) FROM shop.orders WHERE sku_id = $1 AND activity_version = $2 AND status = 'CANCELLED'`, a.sku, old.Version)
-	if !paid[0] {
+	if paid[0] {
+		a.movedBack++
+	} else {
 		undo()
 	}
 }

@@ -5,6 +5,7 @@ package histories
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/seckill/reconciler/internal/daemon"
 	"github.com/seckill/reconciler/internal/dev/demo/shop"
+	"github.com/seckill/reconciler/internal/pgstore"
 	"github.com/seckill/reconciler/internal/sales"
 	"github.com/seckill/reconciler/internal/transfer"
 	"github.com/seckill/reconciler/reservation"
@@ -50,6 +52,8 @@ type campaign struct {
 type article struct {
 	activity, sku   string
 	opened, granted int64
+	movedBack       int64 // units that late payments of earlier rounds have taken from the current round's row
+	notAdded        int64 // delivered goods that have replaced those units
 	pausedAt        time.Time
 	pauses
 }
@@ -331,10 +335,25 @@ func (c *campaign) addStock(a *article, s step) {
 	if c.has("table", "own") {
 		c.exec(`UPDATE shop.stock SET total = total + $3 WHERE sku_id = $1 AND activity_version = $2`, a.sku, request.Key.Version, request.Units)
 	}
-	c.command(s, func(ctx context.Context, m *sales.Manager) error {
-		_, err := m.Adjustment(ctx, sales.Adjustment{SupplyRequest: request})
+	var added int64
+	c.command(s, func(ctx context.Context, m *sales.Manager) (err error) {
+		added, err = addWhatFits(ctx, m, request, a.movedBack-a.notAdded)
 		return err
 	})
+	a.notAdded += request.Units - added
+}
+
+// addWhatFits adds fewer units if the command refuses, but at most so many fewer as the row may lack. The rest of the delivery
+// replaces withheld units, so all of it must still go on sale.
+func addWhatFits(ctx context.Context, m *sales.Manager, request transfer.SupplyRequest, lacking int64) (added int64, _ error) {
+	for least := request.Units - lacking; request.Units > 0; request.Units-- {
+		_, err := m.Adjustment(ctx, sales.Adjustment{SupplyRequest: request})
+		if request.Units == least || !errors.Is(err, pgstore.ErrTotalNotRaised) {
+			return request.Units, err
+		}
+	}
+
+	return 0, nil
 }
 
 // crowd spreads about that many new units over the chosen SKUs that are on offer, and returns the buyers who queue for them.
