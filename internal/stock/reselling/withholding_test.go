@@ -243,7 +243,7 @@ func TestTwoPassesSpendTheSameRoomOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSale(t, "eve", "bob", "ann")
 			s.settings.Returns.Grace = 0
-			s.sql(`DROP INDEX shop.orders_of_sku`) // it would list the orders by their ids
+			s.sql(`DROP INDEX shop.orders_of_sku, shop.orders_cancelled`) // they would list the orders by their ids
 			s.cancel("eve")
 			s.refund("bob", "ann")
 
