@@ -161,10 +161,14 @@ func (k *skuReading) beingRolled(books transfer.Books) bool {
 func (k *skuReading) mayWait(books transfer.Books, p transfer.Pair) bool {
 	rolled := k.beingRolled(books)
 	inRedisAlone := p.Transfer.Kind != "" || books.Untaken() < 0 // the latter: its units are still withheld
-	over := p.Donor.State == reservation.ScopeClosed || p.Donor.TimeMS >= books.Version.EndsAt.UnixMilli()
+	ended := p.Donor.TimeMS >= books.Version.EndsAt.UnixMilli()
+	over := ended || p.Donor.State == reservation.ScopeClosed
 	offered := slices.ContainsFunc(books.Version.Buckets, func(b reservation.Bucket) bool {
 		return b.State != reservation.ScopeClosed && books.Buckets[b.ID].Available > 0
 	})
+	if !p.Transfer.IsSupply() { // orders beyond the version's units are the finding oversold
+		return p.Starved() && (rolled || ended || !offered)
+	}
 	return p.Starved() && (rolled || inRedisAlone && (over || !offered))
 }
 

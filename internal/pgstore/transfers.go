@@ -274,12 +274,13 @@ func whyNotCancelled(ctx context.Context, tx pgx.Tx, id string) error {
 }
 
 // OpenTransfers counts unfinished transfers of live versions, and returns the age of the oldest. The age ignores
-// booked withdrawals from closed versions: they may wait indefinitely, affect no buyer, and no operator can end them.
+// booked withdrawals and begun transfers of closed versions: they may wait indefinitely for a free unit, affect no buyer,
+// and no operator can end them.
 func (s *Store) OpenTransfers(ctx context.Context) (pending int, oldest time.Duration, err error) {
 	var seconds float64
 	err = s.pool.QueryRow(ctx, `
 		SELECT count(*), coalesce(extract(epoch FROM clock_timestamp() - min(t.created_at)
-		       FILTER (WHERE t.receiver_bucket <> -1 OR t.booked < t.amount OR EXISTS (
+		       FILTER (WHERE t.state = 'PLANNED' OR t.donor_bucket = -1 OR (t.receiver_bucket = -1 AND t.booked < t.amount) OR EXISTS (
 		           SELECT FROM seckill.scope AS b WHERE b.state <> 'CLOSED'
 		           AND (b.activity_id, b.sku_id, b.activity_version) = (t.activity_id, t.sku_id, t.activity_version)))), 0)::float8
 		FROM `+journal+` JOIN seckill.scope AS s ON s.bucket_id = greatest(t.donor_bucket, t.receiver_bucket)

@@ -215,6 +215,32 @@ func TestTransferVersions(t *testing.T) {
 	}
 }
 
+func TestTransferAgeIgnoresOnlyBegunTransfersOfClosedVersions(t *testing.T) {
+	t.Parallel()
+	db := newDatabase(t)
+	key := sellingIn(t, db, 1, 2, time.Hour)
+	if err := db.store.CreateTransfers(t.Context(), []transfer.Transfer{journalled(key, "t1")}); err != nil {
+		t.Fatal(err)
+	}
+	conn := connect(t, db.url)
+	for _, c := range []struct {
+		buckets, transfer string
+		ages              bool
+	}{
+		{"ACTIVE", "OUT", true},
+		{"PAUSED", "OUT", true},
+		{"CLOSED", "PLANNED", true},
+		{"CLOSED", "OUT", false},
+	} {
+		exec(t, conn, `UPDATE seckill.scope SET state = $1`, c.buckets)
+		exec(t, conn, `UPDATE seckill.bucket_transfer SET state = $1, created_at = now() - interval '2 hours'`, c.transfer)
+		pending, oldest, err := db.store.OpenTransfers(t.Context())
+		if err != nil || pending != 1 || (oldest > time.Hour) != c.ages {
+			t.Errorf("%+v: %d pending, the oldest for %s, %v", c, pending, oldest, err)
+		}
+	}
+}
+
 func TestTransferAgeIgnoresOnlyBookedWithdrawalsFromClosedVersions(t *testing.T) {
 	t.Parallel()
 	db := newDatabase(t)

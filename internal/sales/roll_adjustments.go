@@ -102,7 +102,7 @@ func (m *Manager) cancelAdjustments(ctx context.Context, r Roll, books transfer.
 
 // proveMoves makes sure that the numbers include every stock adjustment and transfer. The new
 // version gets what Redis has left, and a failover may have undone a stock adjustment there. It returns the units that
-// withdrawals still wait for in sold-out buckets: a stopped version may never free them.
+// withdrawals and transfers still wait for in sold-out buckets: a stopped version may never free them.
 func (c closing) proveMoves(ctx context.Context, books transfer.Books, present numbers) (owed int64, _ error) {
 	books, err := c.driveAdjustments(ctx, c.roll, books)
 	if err != nil {

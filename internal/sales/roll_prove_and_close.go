@@ -69,7 +69,7 @@ type remainder struct {
 
 	available int64 // in Redis
 	unheld    int64 // see [unheld]
-	owed      int64 // units that withdrawals and the level still wait for; below zero, Redis has taken too many
+	owed      int64 // units that withdrawals, transfers and the level still wait for; below zero, Redis has taken too many
 }
 
 // nextQuota caps the available units by the journal, since Redis may have accepted damage.

@@ -106,7 +106,7 @@ func (m *Metrics) SetKeys(k Keys) {
 
 var workMetrics = []metric{
 	{name: "bucket_transfer_pending", help: "Unfinished transfers of units between buckets, and unfinished additions and withdrawals of stock."},
-	{name: "bucket_transfer_oldest_age_seconds", help: "Age of the oldest unfinished transfer, except booked withdrawals from closed versions."},
+	{name: "bucket_transfer_oldest_age_seconds", help: "Age of the oldest unfinished transfer, except booked withdrawals and begun transfers of closed versions."},
 	{name: "supplied_units_total", help: "Units that were added to running versions, or withdrawn from them. Every instance reports the same sum.", labels: []string{"direction"}, counter: true},
 	{name: "tasks_open", help: "Open tasks that need an operator, by kind.", labels: []string{"kind"}},
 	{name: "tasks_oldest_age_seconds", help: "Age of the oldest open task of that kind.", labels: []string{"kind"}},

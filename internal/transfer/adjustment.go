@@ -88,11 +88,6 @@ func (p Pair) Step() Step {
 	return s
 }
 
-// Starved reports whether the pair is a withdrawal that is booked, and whose bucket has no unit left to give.
-func (p Pair) Starved() bool {
-	return p.Transfer.Receiver == Shop && p.InTransit() < 0 && p.Donor.Available == 0
-}
-
 func (p Pair) explainAdjustment(s Step) string {
 	switch {
 	case s.Verb == Wait && p.Held:

@@ -41,6 +41,13 @@ func (p Pair) InTransit() int64 { return p.Out().Amount - p.In().Amount }
 // Unfinished reports whether the markers differ or the row is open.
 func (p Pair) Unfinished() bool { return p.InTransit() != 0 || p.Transfer.Open() }
 
+// Starved reports whether units that have arrived are still in the donor's bucket too, and buyers hold every unit that
+// could make up for them. That takes a sold-out bucket for a withdrawal, and two for a transfer.
+func (p Pair) Starved() bool {
+	receiverKeepsAll := p.Transfer.Receiver == Shop || p.Receiver.Available == 0
+	return p.Transfer.Donor != Shop && p.InTransit() < 0 && p.Donor.Available == 0 && receiverKeepsAll
+}
+
 // Frozen reports whether the next leg is in a closed bucket whose stock does not add up. No script changes such a
 // stock, and it cannot be recounted, so the pair stays as it is.
 func (p Pair) Frozen() bool {

@@ -382,9 +382,9 @@ SeckillTransferStuck:
     - en: 'If no units have moved yet, you can cancel the transfer: `reconciler transfer cancel TRANSFER --reason "why"`.'
       zh: 尚未调出的可以取消：`reconciler transfer cancel TRANSFER --reason "理由"`。
     - en: >-
-        A stock withdrawal from a sold-out sale waits until a unit is released. Resolve the sale's open tasks. Once the sale
+        In a sold-out sale, a stock withdrawal or a transfer that a failover has partly undone waits until a unit is released. Resolve the sale's open tasks. Once the sale
         is over, close it to clear the alert: `reconciler sale close --activity ACTIVITY --sku SKU --version VERSION`.
-      zh: 售罄后发起的减库存要等到有库存回补才能完成。请先处理该秒杀的未结任务；秒杀结束后将其关闭，告警即可解除：`reconciler sale close --activity ACTIVITY --sku SKU --version VERSION`。
+      zh: 售罄后，减库存或被主从切换部分回退的调拨要等到有库存回补才能完成。请先处理该秒杀的未结任务；秒杀结束后将其关闭，告警即可解除：`reconciler sale close --activity ACTIVITY --sku SKU --version VERSION`。
   wait:
     en: Safe to wait unless one of those tasks is open.
     zh: 没有上述任务时可以等。

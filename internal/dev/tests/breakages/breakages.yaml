@@ -534,6 +534,13 @@
   package: internal/sales
   test: TestRollOfAnOwnTableWaitsForAnUndoneWithdrawal
 
+- name: take a transfer for starved while its receiver can give units back
+  file: internal/transfer/next_move.go
+  find: "p.Transfer.Receiver == Shop || p.Receiver.Available == 0"
+  replace: "true"
+  package: internal/transfer
+  test: TestStarvedPairsAreThoseThatWaitForAFreeUnit
+
 - name: roll units that a withdrawal still waits for
   file: internal/sales/roll_adjustments.go
   find: "owed -= p.InTransit()"

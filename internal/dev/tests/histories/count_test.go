@@ -208,7 +208,10 @@ func (c *census) countBucket(b bucket, sums *books) {
 		}
 		sums.addAvailable(b, s.Available)
 	} else if s.Initial != s.Available+s.Reserved {
-		sums.initial += c.unitsKeptOutOf(b) - c.lostDebitsOf(b)
+		sums.initial += c.unitsKeptOutOf(b)
+		if c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Meta(b.Scope), "state").Val() == "CLOSED" {
+			sums.initial -= c.lostDebitsOf(b) // its damaged stock cannot be debited again, and sells nothing
+		}
 	}
 	var held int64
 	for _, r := range c.purchases {
@@ -271,12 +274,8 @@ func (c *census) unitsKeptOutOf(b bucket) (units int64) {
 	return units
 }
 
-// lostDebitsOf counts the units that a failover put back into a closed bucket after they had arrived elsewhere. Its
-// damaged stock cannot be debited again, and sells nothing.
+// lostDebitsOf counts the units that a failover put back into a bucket after they had arrived elsewhere.
 func (c *census) lostDebitsOf(b bucket) (units int64) {
-	if c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Meta(b.Scope), "state").Val() != "CLOSED" {
-		return 0
-	}
 	for _, t := range column[struct {
 		ID       string
 		Receiver int64
@@ -284,6 +283,16 @@ func (c *census) lostDebitsOf(b bucket) (units int64) {
 		out, _ := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Transfer(b.Scope, t.ID), "amount").Int64()
 		in, _ := c.redis.HGet(c.ctx, reservation.DefaultKeyspace.Transfer(b.VersionID().Scope(t.Receiver), t.ID), "amount").Int64()
 		units += max(in-out, 0)
+	}
+	return units
+}
+
+// lostDebitsIn counts them for all buckets of a version.
+func (c *census) lostDebitsIn(version int64) (units int64) {
+	for _, b := range c.buckets() {
+		if b.Version == version {
+			units += c.lostDebitsOf(b)
+		}
 	}
 	return units
 }
@@ -362,6 +371,11 @@ func (c *census) indexed(r *purchase) bool {
 func (c *census) countVersion(version int64, sums books) {
 	undone := c.countAdjustments(version, sums)
 	sums.allocated += c.adjusted(version) + undone
+	// A failover may have doubled a unit on its way between two buckets. That is harmless while nobody can buy, and the
+	// active orders hold no more units than there are. An operator has nothing to do then, so nothing is excused.
+	if doubled := c.lostDebitsIn(version); sums.initial > sums.allocated && sums.available == 0 && doubled+undone <= sums.idle {
+		sums.allocated += doubled
+	}
 	c.expectf(sums.initial == sums.allocated, "L2: transfers changed the number of units: v%d has %d of %d", version, sums.initial, sums.allocated)
 
 	undone += max(c.untaken(version), 0)

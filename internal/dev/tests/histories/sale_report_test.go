@@ -100,6 +100,7 @@ func (w *world) ownSaleReport() (total unitCount, buyers buyerCount) {
 		units.left = max(units.left-figures.Count(w.untaken(version)), 0) // they count as withheld from the decision on
 		if units.left == 0 {                                              // a held unit that is pending withdrawal counts only as withdrawn
 			units.waiting -= min(units.waiting, w.pendingWithdrawal(version))
+			units.cancelled -= min(units.cancelled, figures.Count(c.lostDebitsIn(version))) // a doubled unit counts once, as sold
 		}
 
 		total.toSell += w.adjustedBy(version)
