@@ -167,9 +167,17 @@ func (k *skuReading) mayWait(books transfer.Books, p transfer.Pair) bool {
 		return b.State != reservation.ScopeClosed && books.Buckets[b.ID].Available > 0
 	})
 	if !p.Transfer.IsSupply() { // orders beyond the version's units are the finding oversold
-		return p.Starved() && (rolled || ended || !offered)
+		return p.Starved() && (ended || !offered || rolled && !sells(books))
 	}
 	return p.Starved() && (rolled || inRedisAlone && (over || !offered))
+}
+
+// sells reports whether a buyer can get a unit now, as is still possible if a roll was interrupted before its pause.
+func sells(books transfer.Books) bool {
+	return slices.ContainsFunc(books.Version.Buckets, func(b reservation.Bucket) bool {
+		stock := books.Buckets[b.ID]
+		return stock.State == reservation.ScopeActive && stock.Available > 0
+	})
 }
 
 func stuckIn(scope reservation.Scope, pairs []transfer.Pair) contradiction {

@@ -274,8 +274,8 @@ func whyNotCancelled(ctx context.Context, tx pgx.Tx, id string) error {
 }
 
 // OpenTransfers counts unfinished transfers of live versions, and returns the age of the oldest. The age ignores
-// booked withdrawals and begun transfers of closed versions: they may wait indefinitely for a free unit, affect no buyer,
-// and no operator can end them.
+// booked withdrawals and begun transfers of closed versions: they may wait indefinitely for a free unit, which no operator
+// can bring about. Reconciliations report those that wait for anything else.
 func (s *Store) OpenTransfers(ctx context.Context) (pending int, oldest time.Duration, err error) {
 	var seconds float64
 	err = s.pool.QueryRow(ctx, `

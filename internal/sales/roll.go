@@ -276,7 +276,7 @@ func (c closing) moveQuotas(ctx context.Context, old []ending, steps []pgstore.R
 		steps[i].Quota = proved[i].nextQuota()
 
 		if behind := proved[i].available - steps[i].Quota; behind > 0 && !v.moved {
-			c.roll.notef("SKU %s: %d available units of version %d are not moved, because a withdrawal or orders still waited for them, or its stock is damaged",
+			c.roll.notef("SKU %s: %d available units of version %d are not moved, because a withdrawal, a transfer or orders still waited for them, or its stock is damaged",
 				v.last.SKUID, behind, v.last.Version)
 		}
 	}

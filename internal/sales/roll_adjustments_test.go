@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/seckill/reconciler/internal/pgstore"
+	"github.com/seckill/reconciler/internal/transfer"
+	"github.com/seckill/reconciler/lua"
 	"github.com/seckill/reconciler/reconcile"
 	"github.com/seckill/reconciler/reconcile/stockcount"
 	"github.com/seckill/reconciler/reservation"
@@ -13,6 +15,38 @@ import (
 func (b bench) hold() {
 	b.t.Helper()
 	b.succeeds(b.Postgres.Registry.HoldScopes(b.t.Context(), b.spec.Scopes(), "ann", "test"))
+}
+
+// Two units are in both bucket 0 and bucket 1, which have none available. Bucket 2 has the other 22.
+func TestRollLeavesDoubledUnitsBehind(t *testing.T) {
+	t.Parallel()
+	b := newAdjustmentBench(t, 3)
+	b.adoptStock()
+	move := func(donor, receiver, units int64) transfer.Transfer {
+		row := transfer.Transfer{ID: transfer.NewID(), Key: b.spec.ID(), Donor: donor, Receiver: receiver, Amount: units, State: transfer.Planned, CreatedBy: "ann", Reason: "test"}
+		b.succeeds(b.Postgres.CreateTransfers(t.Context(), []transfer.Transfer{row}))
+		b.transferJob()
+		return row
+	}
+	doubled := move(0, 1, 2)
+	move(1, 2, 12)
+	doubled.Receiver = transfer.Shop // so that only the donor's leg is undone
+	b.failOver(doubled)
+	for range 10 {
+		b.takeUnit()
+	}
+	b.exec(`UPDATE shop.orders SET status = 'CANCELLED' WHERE order_id IN (SELECT order_id FROM shop.orders OFFSET 8)`)
+	b.exec(`UPDATE shop.stock SET sold = 8`)
+	b.changeTo(lua.StateActive)
+	b.wantSumFindings(reconcile.CheckStuckTransfer)
+
+	b.exec(`UPDATE seckill.scope_allocation SET successor = activity_version + 1`) // a roll was killed before its pause
+	b.wantSumFindings(reconcile.CheckStuckTransfer)
+
+	if rolled, err := b.roll(); err != nil || rolled[0].Left != 20 {
+		t.Errorf("%+v, %v; want 20 left", rolled, err)
+	}
+	b.wantSumFindings()
 }
 
 func TestRollIsRefusedBesideUnbookedUnits(t *testing.T) {

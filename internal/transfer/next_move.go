@@ -44,8 +44,11 @@ func (p Pair) Unfinished() bool { return p.InTransit() != 0 || p.Transfer.Open()
 // Starved reports whether units that have arrived are still in the donor's bucket too, and buyers hold every unit that
 // could make up for them. That takes a sold-out bucket for a withdrawal, and two for a transfer.
 func (p Pair) Starved() bool {
+	if p.Transfer.Donor == Shop || p.Donor.State == StateGivenUp || p.Receiver.State == StateGivenUp {
+		return false
+	}
 	receiverKeepsAll := p.Transfer.Receiver == Shop || p.Receiver.Available == 0
-	return p.Transfer.Donor != Shop && p.InTransit() < 0 && p.Donor.Available == 0 && receiverKeepsAll
+	return p.InTransit() < 0 && p.Donor.Available == 0 && receiverKeepsAll
 }
 
 // Frozen reports whether the next leg is in a closed bucket whose stock does not add up. No script changes such a

@@ -370,8 +370,8 @@ SeckillTransferStuck:
     en: A transfer has been pending for over an hour
     zh: 调拨超过一小时未完成
   means:
-    en: Units are in transit between two buckets, so neither can sell them.
-    zh: 库存停在两个桶之间，两边都卖不了。
+    en: Units are in transit between two buckets, so neither can sell them, or a Redis failover has left them in both.
+    zh: 库存停在两个桶之间，两边都卖不了；或者 Redis 主从切换使两个桶里都有这部分库存。
   steps:
     - en: >-
         Find the transfer with `reconciler transfer list`. It completes automatically once you remove the hold on its

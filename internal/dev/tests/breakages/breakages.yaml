@@ -541,6 +541,13 @@
   package: internal/transfer
   test: TestStarvedPairsAreThoseThatWaitForAFreeUnit
 
+- name: overlook a doubled unit on sale after an interrupted roll
+  file: reconcile/check_transfers.go
+  find: "rolled && !sells(books)"
+  replace: "rolled"
+  package: internal/sales
+  test: TestRollLeavesDoubledUnitsBehind
+
 - name: roll units that a withdrawal still waits for
   file: internal/sales/roll_adjustments.go
   find: "owed -= p.InTransit()"

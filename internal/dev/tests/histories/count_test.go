@@ -373,8 +373,10 @@ func (c *census) countVersion(version int64, sums books) {
 	sums.allocated += c.adjusted(version) + undone
 	// A failover may have doubled a unit on its way between two buckets. That is harmless while nobody can buy, and the
 	// active orders hold no more units than there are. An operator has nothing to do then, so nothing is excused.
-	if doubled := c.lostDebitsIn(version); sums.initial > sums.allocated && sums.available == 0 && doubled+undone <= sums.idle {
+	doubled := min(c.lostDebitsIn(version), sums.initial-sums.allocated)
+	if doubled > 0 && sums.available == sums.inClosed && doubled+undone <= sums.idle+sums.inClosed {
 		sums.allocated += doubled
+		undone += doubled
 	}
 	c.expectf(sums.initial == sums.allocated, "L2: transfers changed the number of units: v%d has %d of %d", version, sums.initial, sums.allocated)
 
