@@ -173,11 +173,11 @@ func (s *drillShop) sellWithoutResends() {
 }
 
 // recreateEveryOrder passes the sanity check that fails when a database has no order of a sale. Walk-ins stay
-// away until it has failed, because one order would satisfy it.
+// away until the operator has overridden it, because one order would satisfy it and close its task.
 func (s *drillShop) recreateEveryOrder() {
 	s.enter(exitFailed, s.advised(lostOrders, resendAll, fromStatus, fromReconcile))
-	s.openDoor()
 	s.obey("control_failed", "task resolve", fromTask)
+	s.openDoor()
 	s.obey(lostOrders, resendAll, fromTask)
 }
 

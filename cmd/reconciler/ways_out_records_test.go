@@ -12,10 +12,8 @@ var waysOutOfRecords = []wayOut{
 	{kind: "lost_reservation", raisedBy: noTask, stage: func(s *troubledShop) { s.failOver(s.sale, "zoe") }, steps: []step{typed}},
 	{kind: "lost_reservation", cause: "other_redis", raisedBy: theDaemon, stage: func(s *troubledShop) {
 		s.keepDaemonRunning()
-		for _, user := range buyers(8) { // an order may arrive too early in a pass to count as new
-			if len(s.openTasks()) == 0 {
-				s.orderElsewhere(user)
-			}
+		for _, user := range buyers(3) { // the first loss, and two recurrences
+			s.orderElsewhere(user)
 		}
 	}, steps: []step{byHand(func(s *troubledShop) { s.sell("ann") })}},
 	{kind: "leaked_reservation", stage: func(s *troubledShop) {
@@ -81,10 +79,15 @@ func (s *troubledShop) setSynchronousCommit(value string) {
 	s.sql(`ALTER DATABASE ` + pgx.Identifier{s.db.Config().ConnConfig.Database}.Sanitize() + ` SET synchronous_commit = ` + value)
 }
 
-// orderElsewhere makes an order that this Redis has never seen, and waits until the daemon has restored it.
+// orderElsewhere makes an order that this Redis has never seen, and waits for the end of the pass that restores it.
+// The orders that one pass finds count as one loss.
 func (s *troubledShop) orderElsewhere(user string) {
 	s.order(user)
 	s.await(func() error {
 		return s.redis.HGet(s.t.Context(), reservation.DefaultKeyspace.Reservation(s.sale, user), "status").Err()
+	})
+	restored := time.Now()
+	s.await(func() error {
+		return s.db.QueryRow(s.t.Context(), `SELECT FROM seckill.job WHERE name = 'reconcile-quick' AND last_finished_at > $1`, restored).Scan()
 	})
 }
