@@ -31,9 +31,10 @@ func TestSlowChinesePagesHaveNoEnglish(t *testing.T) {
 	v := s.browser(changeToken)
 	v.header.Set("Accept-Language", "zh-CN")
 	queue, reported := []string{"/", "/login", "/nowhere", "/tasks/0", "/tasks/x", "/reports/x", "/scopes/1/2/3", "/audit?before=x"}, map[string]bool{}
+	withoutNames := strings.NewReplacer(s.spec.ActivityID, "10001", s.daemon.Config().RocketMQ.ConsumerGroup, "20002")
 	check := func(where, page string) string {
 		t.Helper()
-		for _, text := range english(strings.ReplaceAll(page, s.spec.ActivityID, "10001")) {
+		for _, text := range english(withoutNames.Replace(page)) {
 			if !reported[text] {
 				reported[text] = true
 				t.Errorf("%s: %q", where, text)

@@ -8,6 +8,7 @@ public class PushConsumer {
     public static void main(String[] args) throws Exception {
         var consumer = new DefaultMQPushConsumer(args[1]);
         consumer.setNamesrvAddr(args[0]);
+        consumer.setMqClientApiTimeout(60_000); // start() fails if a busy proxy misses the default of three seconds
         consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
         consumer.subscribe(args[2], args[3]);
         consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
