@@ -167,7 +167,7 @@ func (k *skuReading) mayWait(books transfer.Books, p transfer.Pair) bool {
 		return b.State != reservation.ScopeClosed && books.Buckets[b.ID].Available > 0
 	})
 	if !p.Transfer.IsSupply() { // orders beyond the version's units are the finding oversold
-		return p.Starved() && (ended || !offered || rolled && !sells(books))
+		return p.Starved() && (ended || !offered || (rolled && !sells(books)))
 	}
 	return p.Starved() && (rolled || inRedisAlone && (over || !offered))
 }

@@ -223,6 +223,7 @@ func TestTransferAgeIgnoresOnlyBegunTransfersOfClosedVersions(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn := connect(t, db.url)
+
 	for _, c := range []struct {
 		buckets, transfer string
 		ages              bool
@@ -234,6 +235,7 @@ func TestTransferAgeIgnoresOnlyBegunTransfersOfClosedVersions(t *testing.T) {
 	} {
 		exec(t, conn, `UPDATE seckill.scope SET state = $1`, c.buckets)
 		exec(t, conn, `UPDATE seckill.bucket_transfer SET state = $1, created_at = now() - interval '2 hours'`, c.transfer)
+
 		pending, oldest, err := db.store.OpenTransfers(t.Context())
 		if err != nil || pending != 1 || (oldest > time.Hour) != c.ages {
 			t.Errorf("%+v: %d pending, the oldest for %s, %v", c, pending, oldest, err)
