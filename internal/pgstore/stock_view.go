@@ -125,16 +125,16 @@ func (v stockView) row(total, sold, free int64) ledger.Row {
 }
 
 // rowWithOverdraft selects the numbers of the version v, which are NULL without a row, and what the rows of the SKU's other
-// retained versions have sold beyond their totals. It counts no orders, so it takes equal rows for one.
+// retained versions have sold beyond their totals. It counts no orders, so it takes a row that equals v's for the same row.
 func (v stockView) rowWithOverdraft() string {
 	if !v.exists {
 		return `SELECT NULL::bigint AS total, NULL::bigint AS sold, NULL::bigint AS free, 0::bigint AS overdraft`
 	}
 
 	return `SELECT max(total) FILTER (WHERE own) AS total, max(sold) FILTER (WHERE own) AS sold, max(free) FILTER (WHERE own) AS free,
-		coalesce(sum(sold - total) FILTER (WHERE NOT own AND sold > total AND EXISTS (SELECT FROM seckill.scope AS s
+		coalesce(sum((sold - total) * (SELECT count(DISTINCT s.activity_version) FROM seckill.scope AS s
 			WHERE (s.activity_id, s.sku_id) = (v.activity_id, v.sku_id) AND s.activity_version = ANY (e.numbers)
-			AND s.retention_until > statement_timestamp())), 0)::bigint AS overdraft
+			AND s.retention_until > statement_timestamp())) FILTER (WHERE NOT own AND sold > total), 0)::bigint AS overdraft
 		FROM (SELECT array_agg(number) AS numbers, bool_or(number = v.activity_version) AS own, total, sold, free
 		      FROM (SELECT e.activity_version::bigint AS number, ` + sumsOfRows + `
 		            FROM ` + v.ofSKU("v.activity_id", "v.sku_id") + ` AS e GROUP BY e.activity_version) AS e

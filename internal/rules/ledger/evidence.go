@@ -1,10 +1,5 @@
 package ledger
 
-import (
-	"maps"
-	"slices"
-)
-
 // Evidence is what a loader has read from the shop about the retained versions of one SKU. Its maps are keyed by version.
 type Evidence struct {
 	Rows   map[int64]Row
@@ -40,24 +35,14 @@ func (v Version) With(e Evidence) Version {
 	return v
 }
 
-// overdraftBeside adds up what the other rows have sold beyond their totals. A row counts once, however many versions show
-// it: if versions 1 and 2 show one row of 20/25 (total/sold), that is 5 for version 3, and 0 for version 2, whose row it is.
+// overdraftBeside adds up what the other rows have sold beyond their totals. If versions 1 and 2 both show 20/25 (total/sold),
+// that is 0 for version 2, whose row it may be. It is 10 for a version 3 with other numbers: that shop keeps a row per version,
+// and to take two rows for one would offer units that it lacks.
 func (e *Evidence) overdraftBeside(own Round) (units int64) {
-	var counted []Round
-
-	for _, number := range slices.Sorted(maps.Keys(e.Rows)) {
-		other := Round{Orders: e.Orders[number], Row: new(e.Rows[number])}
-
-		// To take two rows for one would offer units that the shop lacks, so one counter must have room for the orders of both.
-		repeats := func(earlier Round) bool {
-			return other.sharesRow(earlier) && other.Row.Sold >= other.Standing()+earlier.Standing()
+	for number, row := range e.Rows {
+		if other := (Round{Orders: e.Orders[number], Row: &row}); number != own.Number && !other.sharesRow(own) {
+			units += max(row.Sold-row.Total, 0)
 		}
-		if number == own.Number || other.sharesRow(own) || slices.ContainsFunc(counted, repeats) {
-			continue
-		}
-
-		counted = append(counted, other)
-		units += max(other.Row.Sold-other.Row.Total, 0)
 	}
 
 	return units

@@ -169,6 +169,10 @@ func aRollCostsNoBuyer(s shop) string {
 }
 
 func addingTheLeftoverSellsWhatIsLeft(s shop) string {
+	if s.hasEqualRows() { // the first move makes the rows differ, and may reveal an overdraft
+		s.addLeftover()
+	}
+
 	added := s.addLeftover()
 	if s.addLeftover() > 0 {
 		return fmt.Sprintf("more units fit after the %d that were added", added)

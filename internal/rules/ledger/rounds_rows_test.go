@@ -36,9 +36,9 @@ func TestAnOverdrawnRowCountsOnce(t *testing.T) {
 		"one row under two versions":       {[]ledger.Row{overdrawn, overdrawn}, []int64{12, 13}, -5},
 		"one row under three":              {[]ledger.Row{overdrawn, overdrawn, overdrawn}, []int64{12, 13, 0}, -5},
 		"one row that was reset":           {[]ledger.Row{overdrawn, overdrawn}, []int64{12, 25}, -5},
-		"one old row under two versions":   {[]ledger.Row{overdrawn, overdrawn, fresh}, []int64{12, 13, 0}, 75},
 		"two equal old rows":               {[]ledger.Row{overdrawn, overdrawn, fresh}, []int64{25, 25, 0}, 70},
 		"likewise, with some sold by hand": {[]ledger.Row{overdrawn, overdrawn, fresh}, []int64{22, 24, 0}, 70},
+		"likewise, with half sold by hand": {[]ledger.Row{overdrawn, overdrawn, fresh}, []int64{12, 13, 0}, 70},
 		"an old row equals the own":        {[]ledger.Row{overdrawn, overdrawn}, []int64{25, 25}, -10},
 	} {
 		e := ledger.Evidence{Rows: map[int64]ledger.Row{}}
