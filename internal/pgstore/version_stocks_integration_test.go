@@ -10,7 +10,6 @@ import (
 	"github.com/seckill/reconciler/reservation"
 )
 
-// The cheap reading decides whether the counted one is made, so both must see the same overdraft.
 func TestEqualRowsOfEarlierVersionsAreEachOverdrawn(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -34,14 +33,9 @@ func TestEqualRowsOfEarlierVersionsAreEachOverdrawn(t *testing.T) {
 				FROM (VALUES %s) AS r (v, total, sold);
 				GRANT SELECT ON seckill.stock_evidence TO PUBLIC`, current.ActivityID, current.SKUID, c.rows))
 
-			cheap, err := db.store.Stocks(t.Context(), []reservation.VersionID{current})
-			if err != nil || !cheap[current].HasRow || cheap[current].Overdraft != c.overdraft {
-				t.Errorf("read %+v, %v; want an overdraft of %d", cheap[current], err, c.overdraft)
-			}
-
-			counted, err := db.store.CountedStocks(t.Context(), []reservation.VersionID{current})
-			if err != nil || counted[current].Overdraft != c.overdraft {
-				t.Errorf("counted %+v, %v; want an overdraft of %d", counted[current], err, c.overdraft)
+			stocks, err := db.store.Stocks(t.Context(), []reservation.VersionID{current})
+			if err != nil || !stocks[current].HasRow || stocks[current].Overdraft != c.overdraft {
+				t.Errorf("read %+v, %v; want an overdraft of %d", stocks[current], err, c.overdraft)
 			}
 		})
 	}

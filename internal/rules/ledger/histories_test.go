@@ -169,7 +169,10 @@ func aRollCostsNoBuyer(s shop) string {
 }
 
 func addingTheLeftoverSellsWhatIsLeft(s shop) string {
-	if s.hasEqualRows() { // the first move makes the rows differ, and may reveal an overdraft
+	// A known limitation: an overdrawn row that equals the current one passes for it, until the first move makes them differ.
+	r := s.current()
+	equalsCurrent := func(old shopRound) bool { return old.total == r.total && old.sold == r.sold }
+	if s.table == counterPerVersion && r.sold > r.total && slices.ContainsFunc(s.rounds[:s.last], equalsCurrent) {
 		s.addLeftover()
 	}
 

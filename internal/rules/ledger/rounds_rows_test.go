@@ -24,7 +24,7 @@ func TestEqualRowsCountOnceUnlessEachMatchesItsOrders(t *testing.T) {
 	}
 }
 
-func TestAnOverdrawnRowCountsOnce(t *testing.T) {
+func TestEveryOtherOverdrawnRowIsSubtracted(t *testing.T) {
 	overdrawn := ledger.Row{Total: 20, Sold: 25}
 	fresh := ledger.Row{Total: 80}
 

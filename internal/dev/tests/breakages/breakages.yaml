@@ -1172,7 +1172,7 @@
 
 - name: ignore an overdrawn old row
   file: internal/rules/ledger/evidence.go
-  find: max(other.Row.Sold-other.Row.Total, 0)
+  find: max(row.Sold-row.Total, 0)
   replace: "0"
   package: internal/rules/ledger
   test: TestRandomHistoriesNeitherOversellNorHideUnits
